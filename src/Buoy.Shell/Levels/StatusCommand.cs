@@ -72,10 +72,10 @@ internal static class StatusCommand
             }
         }
 
-        CibDocument cib;
+        StatusFacts facts;
         try
         {
-            cib = crm.Source.Query();
+            facts = StatusFacts.Ask(crm.Source, crm.Connection);
         }
         catch (CibException e) when (e.Status == ControlStatus.NotConnected)
         {
@@ -87,9 +87,10 @@ internal static class StatusCommand
             return false;
         }
 
+        CibDocument cib = facts.Cib;
         DateTimeOffset now = crm.Services.Now();
         IStatusView view = crm.Services.Status(cib, now);
-        options = options with { Fencings = FencingText.Of(crm.Source, crm.Connection) };
+        options = options with { Fencings = facts.Fencings };
         if (crm.Json)
         {
             StatusJson.Write(crm.Output, view);
@@ -105,16 +106,16 @@ internal static class StatusCommand
             // When the output is grouped by node, inactive resources are listed only with "full".
             StatusReport.Print(
                 crm.Output, cib, view, options with { Inactive = !options.GroupByNode || full }, now);
-            DrainingSection.Print(crm.Output, crm.Source, crm.Connection);
-            ProtectionSection.Print(crm.Output, crm.Source, crm.Connection);
-            TakeoverSection.Print(crm.Output, crm.Source, crm.Connection);
-            QuorumSection.Print(crm.Output, crm.Source, crm.Connection, cib);
-            WitnessSection.Print(crm.Output, crm.Source, crm.Connection, cib);
+            DrainingSection.Print(crm.Output, facts.Drains);
+            ProtectionSection.Print(crm.Output, facts.Ring);
+            TakeoverSection.Print(crm.Output, facts.Ring);
+            QuorumSection.Print(crm.Output, facts.Ring, cib);
+            WitnessSection.Print(crm.Output, facts.Ring, cib);
             ReadinessSection.Print(crm.Output, cib, view);
             ListenerSection.Print(crm.Output, cib);
-            ClientSection.Print(crm.Output, crm.Source, crm.Connection);
-            ConflictSection.Print(crm.Output, crm.Source, crm.Connection);
-            SharingSection.Print(crm.Output, crm.Source, crm.Connection, view);
+            ClientSection.Print(crm.Output, facts.Ring);
+            ConflictSection.Print(crm.Output, facts.Ring);
+            SharingSection.Print(crm.Output, facts.Ring, view);
             crm.Output.Write("\n");
         }
 

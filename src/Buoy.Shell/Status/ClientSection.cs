@@ -1,5 +1,5 @@
+using Buoy.Control;
 using Buoy.Service.Verdicts;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -10,9 +10,9 @@ namespace Buoy.Shell.Status;
 public static class ClientSection
 {
     /// <summary>Prints the section below the status of a running cluster.</summary>
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
+    public static void Print(TextWriter o, MembershipReport? ring)
     {
-        var findings = new ClientFindings(ProtectionSection.Ask(source, connection)?.Traffic ?? []);
+        var findings = new ClientFindings(ring?.Traffic ?? []);
         if (findings.Problems.Where(static p => p.Health == Health.Critical).ToList() is [_, ..] failing)
         {
             o.Write("\nFailing Clients:\n");

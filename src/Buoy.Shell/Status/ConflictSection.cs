@@ -1,6 +1,5 @@
 using Buoy.Control;
 using Buoy.Service.Verdicts;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -11,9 +10,6 @@ namespace Buoy.Shell.Status;
 public static class ConflictSection
 {
     private const int MaxLines = 10;
-
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection) =>
-        Print(o, ProtectionSection.Ask(source, connection));
 
     public static void Print(TextWriter o, MembershipReport? daemon)
     {

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using Buoy.Control;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -12,9 +11,9 @@ namespace Buoy.Shell.Status;
 public static class DrainingSection
 {
     /// <summary>Prints the section below the status of a running cluster.</summary>
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
+    public static void Print(TextWriter o, IReadOnlyList<DrainReport> drains)
     {
-        if (!source.IsLive || Read(connection.CallIfKnown(ControlCommand.Drain) ?? "[]") is not { Count: > 0 } drains)
+        if (drains.Count == 0)
         {
             return;
         }

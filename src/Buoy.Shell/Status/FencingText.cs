@@ -1,8 +1,6 @@
 using System.Globalization;
-using System.Text.Json;
 using System.Xml.Linq;
 using Buoy.Control;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -35,20 +33,6 @@ public static class FencingText
                 yield return (heading, lines);
             }
         }
-    }
-
-    /// <summary>
-    /// Asks the daemon for the fencing history, newest first. The list is empty if the CIB is a file, or if the daemon
-    /// is too old to know the command.
-    /// </summary>
-    public static IReadOnlyList<FencingReport> Of(ICibSource source, ControlConnection connection)
-    {
-        if (source.IsLive && connection.CallIfKnown(FencingCommand.History) is { } json)
-        {
-            return JsonSerializer.Deserialize(json, FencingJson.Default.ListFencingReport) ?? [];
-        }
-
-        return [];
     }
 
     /// <summary>Returns Pacemaker's wording of the action: "turning off", "unfencing" or "reboot".</summary>

@@ -12,10 +12,9 @@ namespace Buoy.Shell.Status;
 public static class ProtectionSection
 {
     /// <summary>Prints the section below the status of a running cluster.</summary>
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
+    public static void Print(TextWriter o, MembershipReport? ring)
     {
-        if (Ask(source, connection) is not { } ring
-            || (ring.Protection is not { Count: > 0 } && SharingFindings.ProtectionGaps(ring).Count == 0))
+        if (ring is null || (ring.Protection is not { Count: > 0 } && SharingFindings.ProtectionGaps(ring).Count == 0))
         {
             return;
         }

@@ -1,7 +1,5 @@
-using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -11,9 +9,9 @@ namespace Buoy.Shell.Status;
 internal static class QuorumSection
 {
     /// <summary>Prints nothing if the partition has quorum, if quorum is ignored, or if a witness decides.</summary>
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection, CibDocument cib)
+    public static void Print(TextWriter o, MembershipReport? ring, CibDocument cib)
     {
-        if (!source.IsLive || CibBoolean.IsTrue((string?)cib.Root.Attribute("have-quorum")))
+        if (CibBoolean.IsTrue((string?)cib.Root.Attribute("have-quorum")))
         {
             return;
         }
@@ -23,9 +21,7 @@ internal static class QuorumSection
             return;
         }
 
-        if (connection.CallIfKnown(ControlCommand.Membership) is not { } json
-            || JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) is not { Quorate: false } ring
-            || ring.TotalVotes >= ring.ExpectedVotes)
+        if (ring is not { Quorate: false } || ring.TotalVotes >= ring.ExpectedVotes)
         {
             return;
         }

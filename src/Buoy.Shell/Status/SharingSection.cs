@@ -1,7 +1,6 @@
 using Buoy.Control;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -12,9 +11,9 @@ namespace Buoy.Shell.Status;
 public static class SharingSection
 {
     /// <summary>Prints the section below the status of a running cluster.</summary>
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection, IStatusView view)
+    public static void Print(TextWriter o, MembershipReport? ring, IStatusView view)
     {
-        if (Lines(ProtectionSection.Ask(source, connection), view) is [_, ..] lines)
+        if (Lines(ring, view) is [_, ..] lines)
         {
             o.Write("\nNodes Differ:\n");
             lines.ForEach(l => o.Write($"  * {l}\n"));

@@ -1,5 +1,5 @@
+using Buoy.Control;
 using Buoy.Service.Verdicts;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -7,9 +7,9 @@ namespace Buoy.Shell.Status;
 public static class TakeoverSection
 {
     /// <summary>Prints the section below the status of a running cluster, unless no takeover is delayed.</summary>
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection)
+    public static void Print(TextWriter o, MembershipReport? ring)
     {
-        if (SlowTakeovers.Delayed(ProtectionSection.Ask(source, connection)) is not { Count: > 0 } delayed)
+        if (SlowTakeovers.Delayed(ring) is not { Count: > 0 } delayed)
         {
             return;
         }

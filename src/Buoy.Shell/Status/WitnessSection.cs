@@ -1,8 +1,6 @@
-using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service.Verdicts;
-using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
@@ -13,13 +11,11 @@ namespace Buoy.Shell.Status;
 public static class WitnessSection
 {
     /// <summary>Prints the section below the status of a running cluster.</summary>
-    public static void Print(TextWriter o, ICibSource source, ControlConnection connection, CibDocument cib)
+    public static void Print(TextWriter o, MembershipReport? ring, CibDocument cib)
     {
-        if (source.IsLive && cib.Property("quorum-witness") is { Length: > 0 }
-            && connection.CallIfKnown(ControlCommand.Membership) is { } json
-            && JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) is { Witness: { } witness } m)
+        if (cib.Property("quorum-witness") is { Length: > 0 } && ring?.Witness is { } witness)
         {
-            o.Write($"\nQuorum Witness:\n  * {witness.Host}: {WitnessText.Line(witness, m)}\n");
+            o.Write($"\nQuorum Witness:\n  * {witness.Host}: {WitnessText.Line(witness, ring)}\n");
         }
     }
 }

@@ -264,10 +264,13 @@ internal sealed class CrmMon(ShellServices services)
         GivenOptions o, string form, StatusOptions shown, string request, TextWriter output, TextWriter error) =>
         ToolFrame.Run("crm_mon", services, error, (source, connection) =>
         {
-            CibDocument cib = source.Query();
+            // Agents and monitors poll the forms that show nothing of the ring, so those spare the daemon its report.
+            bool showsRing = form is not ("xml" or "old-xml" or "html") && !o.Has("simple-status");
+            var facts = showsRing ? StatusFacts.Ask(source, connection) : StatusFacts.InPieces(source, connection);
+            CibDocument cib = facts.Cib;
             DateTimeOffset now = services.Now();
             IStatusView view = services.Status(cib, now);
-            shown = shown with { Live = source.IsLive, Fencings = FencingText.Of(source, connection) };
+            shown = shown with { Live = source.IsLive, Fencings = facts.Fencings };
             switch (form)
             {
                 case "xml" or "old-xml":
@@ -303,15 +306,15 @@ internal sealed class CrmMon(ShellServices services)
             }
 
             StatusReport.Print(output, cib, view, shown, now);
-            DrainingSection.Print(output, source, connection);
-            ProtectionSection.Print(output, source, connection);
-            TakeoverSection.Print(output, source, connection);
-            WitnessSection.Print(output, source, connection, cib);
+            DrainingSection.Print(output, facts.Drains);
+            ProtectionSection.Print(output, facts.Ring);
+            TakeoverSection.Print(output, facts.Ring);
+            WitnessSection.Print(output, facts.Ring, cib);
             ReadinessSection.Print(output, cib, view);
             ListenerSection.Print(output, cib);
-            ClientSection.Print(output, source, connection);
-            ConflictSection.Print(output, source, connection);
-            SharingSection.Print(output, source, connection, view);
+            ClientSection.Print(output, facts.Ring);
+            ConflictSection.Print(output, facts.Ring);
+            SharingSection.Print(output, facts.Ring, view);
             return ExitCode.Ok;
         });
 
