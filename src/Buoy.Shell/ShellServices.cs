@@ -111,6 +111,9 @@ public sealed class ShellServices
     /// <summary>The control socket; default <see cref="ControlPaths.Socket"/>.</summary>
     public string? ControlSocket { get; init; }
 
+    /// <inheritdoc cref="ControlConnection.InProcess"/>
+    public DaemonCall? InProcess { get; init; }
+
     /// <summary>Whether input is a terminal: then the shell prompts.</summary>
     public Func<bool> IsTerminal { get; init; } = () => !Console.IsInputRedirected;
 
@@ -134,7 +137,7 @@ public sealed class ShellServices
     };
 
     /// <summary>A new connection to the daemon of this node.</summary>
-    public ControlConnection Connect() => new(ControlSocket);
+    public ControlConnection Connect() => new(ControlSocket) { InProcess = InProcess };
 
     /// <summary>
     /// Returns a line, including its newline, that says why this node's daemon does not respond and what to do. Returns
@@ -142,7 +145,7 @@ public sealed class ShellServices
     /// </summary>
     public string Absence()
     {
-        if (CibFile is null && ControlClient.Absence(ControlSocket) is { } why)
+        if (CibFile is null && InProcess is null && ControlClient.Absence(ControlSocket) is { } why)
         {
             return why + "\n";
         }

@@ -148,7 +148,7 @@ public sealed partial class DaemonTests : IDisposable
                 StateDirectory = Path.Combine(_folder, "cib"),
                 RunDirectory = Path.Combine(_folder, "run"),
                 HandleSignals = false,
-                Ready = ready.Set,
+                Ready = _ => ready.Set(),
                 Logger = new LineLogger((_, line) => _log.Add(line)),
                 Addresses = early,
                 Parts = daemon => [new AcmeHost(daemon), new DrainHost(daemon), _part?.Invoke(daemon)],
@@ -341,7 +341,7 @@ public sealed partial class DaemonTests : IDisposable
         StateDirectory = Path.Combine(_folder, "cib"),
         RunDirectory = Path.Combine(_folder, "run"),
         HandleSignals = false,
-        Ready = ready,
+        Ready = _ => ready?.Invoke(),
         Logger = new LineLogger((_, line) => _log.Add(line)),
     };
 

@@ -161,7 +161,7 @@ public sealed class RingDaemonTests : IDisposable
                     StateDirectory = Path.Combine(folder, "cib"),
                     RunDirectory = Path.Combine(folder, "run"),
                     HandleSignals = false,
-                    Ready = ready.Set,
+                    Ready = _ => ready.Set(),
                     Logger = new LineLogger((_, line) =>
                     {
                         lock (_log)

@@ -103,7 +103,7 @@ internal sealed class FakeDaemon : IDisposable
         return true;
     }
 
-    private ControlResponse Answer(ControlRequest r)
+    public ControlResponse Answer(ControlRequest r)
     {
         Commands.Add(r.Command);
         if (Answers(r) is { } answer)

@@ -213,7 +213,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 throw new IOException(problem);
             }
 
-            _options.Ready?.Invoke();
+            _options.Ready?.Invoke(_inProcess.Call);
             _loop.Run();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

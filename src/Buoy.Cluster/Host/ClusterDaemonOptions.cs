@@ -37,8 +37,10 @@ public sealed record ClusterDaemonOptions
     /// </summary>
     public bool HandleSignals { get; init; } = true;
 
-    /// <summary>Called on the loop when the daemon listens (sd_notify).</summary>
-    public Action? Ready { get; init; }
+    /// <summary>
+    /// Called on the loop when the daemon listens (sd_notify), with the way by which other threads reach it.
+    /// </summary>
+    public Action<DaemonCall>? Ready { get; init; }
 
     /// <summary>Called before the daemon's loop runs, for parts of the program that share it.</summary>
     public Action<EventLoop>? Starting { get; init; }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Buoy.Control;
 using Buoy.Features.Invocation;
 
 namespace Buoy.Features.Kubernetes;
@@ -9,7 +10,7 @@ internal static class KubernetesCommand
 {
     private const string Rke2JoinPort = "9345";
 
-    public static Command Create(Func<Action, int> startDaemon)
+    public static Command Create(Func<Action<DaemonCall>, int> startDaemon)
     {
         var distribution = Text("--distribution", "kubeadm|k3s|rke2",
             "kubeadm, the default, gets a static pod; the others, which are experimental, get a DaemonSet");

@@ -46,7 +46,8 @@ internal static class Pod
 
     /// <summary>Returns the daemon's exit status.</summary>
     /// <param name="startDaemon">Runs the daemon, which calls the action once it accepts commands.</param>
-    public static int Run(ControlPlane plane, string secretPath, IPEndPoint? metrics, Func<Action, int> startDaemon)
+    public static int Run(
+        ControlPlane plane, string secretPath, IPEndPoint? metrics, Func<Action<DaemonCall>, int> startDaemon)
     {
         if (!UdpInterfaces.List().Any(i => plane.NodeAddresses.Any(a => UdpAddress.Parse($"{a}") == i.Address)))
         {
@@ -71,13 +72,13 @@ internal static class Pod
                 + "pods of all nodes have started with the new file");
         }
 
-        return startDaemon(() =>
+        return startDaemon(call =>
         {
             // The pod configures the resources itself: kubeadm init waits for the floating IP, and no operator may be
             // present.
-            Repeat("configure", RetryMs, () => Configure(plane.ClusterCrm));
+            Repeat("configure", RetryMs, () => Configure(call, plane.ClusterCrm));
             long rejected = 0;
-            Repeat("key", KeyPollMs, () => FollowSecret(key, ref rejected));
+            Repeat("key", KeyPollMs, () => FollowSecret(call, key, ref rejected));
             if (metrics is not null)
             {
                 Repeat("metrics", MetricsRetryMs, () =>
@@ -122,9 +123,9 @@ internal static class Pod
     /// do.
     /// </summary>
     /// <param name="rejected">The count of such datagrams at the previous call.</param>
-    private static bool FollowSecret(RingKey key, ref long rejected)
+    private static bool FollowSecret(DaemonCall call, RingKey key, ref long rejected)
     {
-        using var daemon = new ControlConnection(null);
+        using var daemon = new ControlConnection(null) { InProcess = call };
         if (key.Next is not { } next)
         {
             _ = Dissenters(daemon, "#key", key.Current, out _);
@@ -154,7 +155,7 @@ internal static class Pod
     /// Loads the resources into a cluster that has none, and again when this node's manifest has changed them and
     /// all online nodes agree. So one wrong manifest moves nothing, and a restart undoes no operator's change.
     /// </summary>
-    private static bool Configure(string lines)
+    private static bool Configure(DaemonCall call, string lines)
     {
         const string second = "address-2";
         string path = Path.Combine(ThisProgram.StateDirectory, "kubernetes.crm");
@@ -173,14 +174,14 @@ internal static class Pod
             NodeFiles.Write(path, Encoding.UTF8.GetBytes(before));
         }
 
-        if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true) || !AllAgree(lines)
-            || ((before ?? lines) != lines && !Shell(lines, "configure", "load", "update", "-")))
+        if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true, call) || !AllAgree(call, lines)
+            || ((before ?? lines) != lines && !Shell(call, lines, "configure", "load", "update", "-")))
         {
             return false;
         }
 
-        if (before?.Contains(second) == true && !lines.Contains(second) && ExistingCluster.Find().Has(second)
-            && !(Shell("", "-w", "resource", "stop", second) && Shell("", "configure", "delete", second)))
+        if (before?.Contains(second) == true && !lines.Contains(second) && ExistingCluster.Find(call).Has(second)
+            && !(Shell(call, "", "-w", "resource", "stop", second) && Shell(call, "", "configure", "delete", second)))
         {
             return false;
         }
@@ -208,9 +209,9 @@ internal static class Pod
             .Select(m => (m.Name, theirs[m.Name].Any(static value => value is not null)))];
     }
 
-    private static bool AllAgree(string lines)
+    private static bool AllAgree(DaemonCall call, string lines)
     {
-        using var daemon = new ControlConnection(null);
+        using var daemon = new ControlConnection(null) { InProcess = call };
         var others = Dissenters(daemon, "#manifest", Encoding.UTF8.GetBytes(lines), out _);
         string differing = string.Join(" and ", others.Where(static o => o.HasOther).Select(static o => o.Node));
         bool hasChanged = differing != s_differing;
@@ -224,8 +225,11 @@ internal static class Pod
         return others.Count == 0;
     }
 
-    private static bool Shell(string input, params string[] arguments) => Crm.Run(arguments, new StringReader(input),
-        Console.Error, Console.Error, new ShellServices { IsTerminal = static () => false }) == 0;
+    private static bool Shell(DaemonCall call, string input, params string[] arguments)
+    {
+        var services = new ShellServices { IsTerminal = static () => false, InProcess = call };
+        return Crm.Run(arguments, new StringReader(input), Console.Error, Console.Error, services) == 0;
+    }
 
     private static void Report(string text) => Console.Error.WriteLine($"buoy kubernetes run: {text}");
 }

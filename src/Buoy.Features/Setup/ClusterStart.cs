@@ -35,9 +35,10 @@ internal static class ClusterStart
     /// Commits lines for <c>crm configure</c> if the cluster has no resources. Several nodes may do that at once with
     /// the same lines. Returns false if the lines were refused.
     /// </summary>
-    public static bool Configure(string word, string lines, bool isQuiet = false)
+    /// <param name="inProcess">The way to the daemon for one of its own threads.</param>
+    public static bool Configure(string word, string lines, bool isQuiet = false, DaemonCall? inProcess = null)
     {
-        using var connection = new ControlConnection(null, WaitTimeout);
+        using var connection = new ControlConnection(null, WaitTimeout) { InProcess = inProcess };
         try
         {
             connection.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));
@@ -49,7 +50,7 @@ internal static class ClusterStart
 
             using var refusals = new StringWriter();
             int status = Crm.Run(["configure"], new StringReader(lines), Console.Out, refusals,
-                new ShellServices { IsTerminal = static () => false });
+                new ShellServices { IsTerminal = static () => false, InProcess = inProcess });
             if (status != 0 && !HasResources(connection))
             {
                 Console.Error.Write(refusals);

@@ -71,7 +71,7 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     /// <summary>Whether the daemon runs but reaches no other node.</summary>
     public bool IsAlone => facts is not null && OtherMembers.Count == 0;
 
-    public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
+    public static ExistingCluster Find(Control.DaemonCall? inProcess = null) => new(ReadRing(), AskDaemon(inProcess));
 
     /// <summary>Returns how the given options contradict corosync.conf, or null if they do not.</summary>
     public string? RingConflict(string? name, string? address)
@@ -228,9 +228,9 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         }
     }
 
-    private static ClusterFacts? AskDaemon()
+    private static ClusterFacts? AskDaemon(Control.DaemonCall? inProcess)
     {
-        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30)) { InProcess = inProcess };
         try
         {
             return LocalFacts.Ask(daemon);

@@ -72,10 +72,11 @@ internal static class ClusterCommand
 
     /// <summary>Runs the daemon on the files that a pod has written.</summary>
     /// <param name="ready">Called on the daemon's thread, once it accepts commands.</param>
-    public static int StartInPod(Action ready) =>
+    public static int StartInPod(Action<DaemonCall> ready) =>
         Start(NodeFiles.Corosync, null, test: false, onCorosync: false, ready);
 
-    private static int Start(string path, string? authkey, bool test, bool onCorosync, Action? ready = null)
+    private static int Start(
+        string path, string? authkey, bool test, bool onCorosync, Action<DaemonCall>? ready = null)
     {
         CorosyncConfig config;
         try
@@ -148,7 +149,7 @@ internal static class ClusterCommand
                     Logger = logger,
                     StateDirectory = Path.Combine(ThisProgram.StateDirectory, "cib"),
                     Reloaded = log.Open,
-                    Ready = (() => Notify(logger)) + ready,
+                    Ready = (_ => Notify(logger)) + ready,
                     Starting = loop =>
                     {
                         CountRepeats(loop, logger);
