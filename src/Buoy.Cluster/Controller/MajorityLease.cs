@@ -1,3 +1,5 @@
+using Buoy.Cluster.Witness;
+
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
@@ -45,7 +47,7 @@ internal sealed class MajorityLease(Func<long> backedAt)
     /// </summary>
     /// <param name="partedAt">See <see cref="Membership.IClusterEngine.PartedAt"/>.</param>
     public static long LeftMs(long partedAt, int tokenMs, long now) =>
-        Math.Max(0, partedAt + LastsMs(tokenMs) + Membership.Witness.WitnessClient.MarginMs - now);
+        Math.Max(0, partedAt + LastsMs(tokenMs) + WitnessClient.MarginMs - now);
 
     private static int LastsMs(int tokenMs) => Math.Max(MinMs, tokenMs);
 }

@@ -2,7 +2,6 @@ using System.Net;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Witness;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Guard;
 
 namespace Buoy.Cluster.Daemon;

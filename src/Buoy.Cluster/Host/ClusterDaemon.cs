@@ -21,7 +21,6 @@ using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Guard;
 using Microsoft.Extensions.Logging;
 

@@ -1,5 +1,4 @@
 using Buoy.Linux;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 

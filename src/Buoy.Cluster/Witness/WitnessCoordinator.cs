@@ -2,7 +2,6 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Witness;

@@ -3,7 +3,6 @@ using Buoy.Cluster.Daemon;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Witness;

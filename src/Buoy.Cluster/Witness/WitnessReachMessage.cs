@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Buoy.Cluster.Parts;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Cluster.Witness;
 

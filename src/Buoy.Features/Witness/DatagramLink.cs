@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using Buoy.Cluster.Witness;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Features.Witness;
 

@@ -43,7 +43,7 @@ public sealed partial record LeaseAddress(IReadOnlyList<Uri> Servers, string Nam
 
     private static Uri Server(string text)
     {
-        if (!Membership.Witness.WitnessAddress.TryParse(text, out string host, out ushort port, Port))
+        if (!Protocol.WitnessAddress.TryParse(text, out string host, out ushort port, Port))
         {
             throw new FormatException(
                 $"found '{text}', expected an API server's name or address, with :PORT where that is not {Port}");

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Buoy.Membership.Witness;
+using Buoy.Features.Witness.Protocol;
 
 namespace Buoy.Features.Witness;
 

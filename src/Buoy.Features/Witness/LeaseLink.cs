@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Buoy.Cluster.Witness;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Linux;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Features.Witness;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using Buoy.Features.Setup;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Features.Witness;
 

@@ -2,8 +2,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Features.Setup;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Linux.Files;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Features.Witness;
 

@@ -1,6 +1,5 @@
 using Buoy.Cluster.Witness;
 using Buoy.Linux;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Features.Witness;
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Features.Witness;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Linux.Files;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Features.Witness;
 

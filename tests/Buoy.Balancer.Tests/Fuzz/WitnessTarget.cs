@@ -1,7 +1,8 @@
 using System.Security.Cryptography;
+using Buoy.Cluster.Witness;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Membership;
 using Buoy.Membership.Qnetd;
-using Buoy.Membership.Witness;
 
 namespace Buoy.Balancer.Tests.Fuzz;
 

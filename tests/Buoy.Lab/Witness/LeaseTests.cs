@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Buoy.Features.Demo.Lab;
 using Buoy.Features.Witness;
+using Buoy.Features.Witness.Protocol;
 using Buoy.Lab;
 
 namespace Buoy.LabTests;
@@ -93,7 +94,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void Terms_WrittenAndRead_AreTheSame()
     {
-        var write = new Membership.Witness.WriteLease("7", new(2, 300, IsLong: true, IsWanted: true));
+        var write = new WriteLease("7", new(2, 300, IsLong: true, IsWanted: true));
         Assert.Equal(new("7", write.Spec), LeaseJson.Read(LeaseJson.Patch(write)));
     }
 

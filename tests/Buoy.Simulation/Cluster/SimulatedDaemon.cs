@@ -4,7 +4,6 @@ using Buoy.Cluster.Controller;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Witness;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Microsoft.Extensions.Logging;

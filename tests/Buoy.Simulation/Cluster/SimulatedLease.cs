@@ -1,4 +1,5 @@
-using Buoy.Membership.Witness;
+using Buoy.Cluster.Witness;
+using Buoy.Features.Witness.Protocol;
 
 namespace Buoy.Simulation.Cluster;
 

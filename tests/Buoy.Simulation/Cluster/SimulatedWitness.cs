@@ -1,5 +1,5 @@
 using Buoy.Cluster.Witness;
-using Buoy.Membership.Witness;
+using Buoy.Features.Witness.Protocol;
 
 namespace Buoy.Simulation.Cluster;
 

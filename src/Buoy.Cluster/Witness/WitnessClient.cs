@@ -1,4 +1,6 @@
-namespace Buoy.Membership.Witness;
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Witness;
 
 /// <summary>
 /// A node's client of the witness, for clusters of two nodes. It takes timed events and returns effects. While both

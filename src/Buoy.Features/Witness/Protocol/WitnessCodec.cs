@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Buoy.Cluster.Witness;
 
-namespace Buoy.Membership.Witness;
+namespace Buoy.Features.Witness.Protocol;
 
 /// <summary>
 /// Encodes requests and responses as datagrams of the same size, so that a response is never larger than its request:

@@ -1,4 +1,6 @@
-namespace Buoy.Membership.Witness;
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Witness;
 
 /// <summary>An input event of <see cref="WitnessClient"/>.</summary>
 public abstract record WitnessEvent;

@@ -1,4 +1,4 @@
-namespace Buoy.Membership.Witness;
+namespace Buoy.Cluster.Witness;
 
 /// <summary>
 /// The position of a response among all that a witness has sent. Newer responses have higher numbers.

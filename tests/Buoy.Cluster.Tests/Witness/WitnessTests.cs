@@ -1,6 +1,7 @@
-using Buoy.Membership.Witness;
+using Buoy.Cluster.Witness;
+using Buoy.Features.Witness.Protocol;
 
-namespace Buoy.Membership.Tests;
+namespace Buoy.Cluster.Tests.Witness;
 
 /// <summary>The witness's core and its datagrams.</summary>
 public sealed class WitnessTests

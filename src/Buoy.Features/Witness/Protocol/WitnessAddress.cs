@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace Buoy.Membership.Witness;
+namespace Buoy.Features.Witness.Protocol;
 
 /// <summary>Parses the address of a witness: NAME, ADDRESS, NAME:PORT, ADDRESS:PORT or [IPV6]:PORT.</summary>
 public static class WitnessAddress

@@ -1,4 +1,6 @@
-namespace Buoy.Membership.Witness;
+using Buoy.Cluster.Witness;
+
+namespace Buoy.Features.Witness.Protocol;
 
 /// <summary>The contents of a Kubernetes Lease object.</summary>
 /// <param name="Holder">The node that last held the lease, or 0 for none.</param>

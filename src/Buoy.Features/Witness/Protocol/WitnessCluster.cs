@@ -1,4 +1,6 @@
-namespace Buoy.Membership.Witness;
+using Buoy.Cluster.Witness;
+
+namespace Buoy.Features.Witness.Protocol;
 
 /// <summary>The state of a cluster that the witness stores on disk.</summary>
 /// <param name="Owner">
