@@ -47,6 +47,9 @@ internal interface IDaemonHost
 
     void AfterEffects();
 
+    /// <summary>Logs a failed assertion, and counts it for the status.</summary>
+    void OnAssertionFailed(string text);
+
     /// <summary>Leaves the ring and exits the process.</summary>
     /// <param name="inOrder">True if the shutdown completed cleanly.</param>
     void Exit(int status, bool inOrder);

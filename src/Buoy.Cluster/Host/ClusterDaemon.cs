@@ -78,7 +78,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         Directory.CreateDirectory(options.RunDirectory);
         _pidFile = Path.Combine(options.RunDirectory, "cluster.pid");
         loop.Faults = _faults = new FaultHost(loop, engine, _log);
-        options.Addresses?.AssertionFailed = text => _faults.Note("assertion", text);
+        options.Addresses?.AssertionFailed = ((IDaemonHost)this).OnAssertionFailed;
         _exits = new ExitRecord(options.RunDirectory, scheduler);
         if (_exits.UncleanExits > 0)
         {
@@ -149,6 +149,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     }
 
     bool IDaemonHost.IsApplyPending(string balancer) => _context.LacksFiles(balancer);
+
+    void IDaemonHost.OnAssertionFailed(string text) => _faults.Note("assertion", text);
 
     bool IDaemonHost.IsOutOfDescriptors => DescriptorBudget.IsExhausted();
 

@@ -1,4 +1,5 @@
 using Buoy.Membership;
+using Buoy.Network;
 
 namespace Buoy.Cluster.Witness;
 
@@ -26,7 +27,8 @@ namespace Buoy.Cluster.Witness;
 /// The number at which requests start. It is random, so that no response to an earlier process is accepted.
 /// </param>
 /// <param name="startedAt">When this node's daemon started.</param>
-public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
+/// <param name="report">Reports a failed assertion.</param>
+public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt, Action<string> report)
 {
     /// <summary>
     /// How much shorter a lease is than the token timeout. It covers two clocks that drift by a thousandth each, the
@@ -46,6 +48,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private readonly List<WitnessEffect> _effects = [];
     private readonly Dictionary<uint, bool> _reach = [];
     private readonly long[] _sentAt = new long[Remembered];
+    private readonly Assertions _assertions = new(() => $"the witness's client on node {me}", report);
     private WitnessConfigured _set = new(false, false);
     private WitnessView _view = new([], 0, false, false);
     private WitnessFacts _signs;
@@ -187,6 +190,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     private bool IsAlone => _view.Members.Count == 1;
 
+    private bool WitnessDecides => Applies && IsAlone && !IsAbsent;
+
     private bool IsParted => Applies && (IsAlone || _silent);
 
     /// <summary>N2: the time from which this node requests the lease while the ring is silent.</summary>
@@ -239,7 +244,19 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         Ask(now);
         Report(now);
         Judge(now);
+        AssertRules(now);
         return _effects.ToArray();
+    }
+
+    private void AssertRules(long now)
+    {
+        // N1: a lease that counted from a later time would outlast the one that the witness has granted.
+        _assertions.That(_grantedAt <= now);
+        _assertions.That(!(WitnessDecides && IsQuorate) || LeaseUntil(_signs.Peer) > now);
+
+        // Nothing that a node was allowed while alone may outlive the other node's return.
+        _assertions.That(IsAlone || (!IsLong && _graceUntil == Never && TakeFrom == Never));
+        _assertions.That(!IsAbsent || _set is { Exists: true, IsStrict: false });
     }
 
     private void OnSet(WitnessConfigured set, long now)
@@ -385,9 +402,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     private void Judge(long now)
     {
-        bool witnessDecides = Applies && IsAlone && !IsAbsent;
         bool quorate = _view.Quorate;
-        if (witnessDecides)
+        if (WitnessDecides)
         {
             quorate = IsLong || now < Math.Max(_grantedAt + LeaseMs, _graceUntil);
         }

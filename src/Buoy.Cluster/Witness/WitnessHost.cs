@@ -43,7 +43,10 @@ internal sealed class WitnessHost : IDisposable
         _log = log;
         _host = host;
         ulong first = host.NewNonce() >> 1;
-        var client = new WitnessClient(engine.LocalNodeId, first, _loop.Now) { TokenMs = engine.TokenMs };
+        var client = new WitnessClient(engine.LocalNodeId, first, _loop.Now, host.OnAssertionFailed)
+        {
+            TokenMs = engine.TokenMs,
+        };
         _coordinator = new WitnessCoordinator(
             controller, guard, client, [.. engine.ConfiguredNodes.Select(static n => n.NodeId)], engine.SignsOf,
             () => engine.BackedAt)

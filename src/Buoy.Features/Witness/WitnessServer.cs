@@ -91,8 +91,12 @@ internal sealed class WitnessServer : IDisposable
         _loop.Dispose();
     }
 
-    private void Serve(StoredCluster cluster) =>
-        _clusters[cluster.Id] = new ServedCluster(cluster, new WitnessCluster(_run, _startedAt, cluster.Record));
+    private void Serve(StoredCluster cluster)
+    {
+        var core = new WitnessCluster(_run, _startedAt, cluster.Record,
+            text => Console.Error.WriteLine($"buoy witness: cluster {cluster.Name}: {text}"));
+        _clusters[cluster.Id] = new ServedCluster(cluster, core);
+    }
 
     private void Listen(UdpEndpoint at)
     {

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using Buoy.Cluster.Witness;
 using Buoy.Features.Witness.Protocol;
+using Buoy.Membership;
 
 namespace Buoy.Cluster.Tests.Witness;
 
@@ -42,7 +44,7 @@ public sealed class WitnessTests
         }
 
         Assert.Equal(new WitnessRecord(1, false), disk);
-        var next = new WitnessCluster(Run + 1, 2010, disk);
+        var next = new WitnessCluster(Run + 1, 2010, disk, Assert.Fail);
         Assert.Equal(WitnessVerdict.NotYet, Ask(next, 1, 2011));
         Assert.Equal(WitnessVerdict.Granted, Ask(next, 1, 2012));
         Assert.Equal(WitnessVerdict.Refused, Ask(next, 2, 2013));
@@ -51,7 +53,7 @@ public sealed class WitnessTests
     [Fact]
     public void AnotherOwner_IsNotLetIn_WhileTheDiskMayNameTheFormer()
     {
-        var witness = new WitnessCluster(Run, 0, new WitnessRecord(1, false));
+        var witness = new WitnessCluster(Run, 0, new WitnessRecord(1, false), Assert.Fail);
         Ask(witness, 2, 1000);
         Assert.Equal(WitnessVerdict.NotYet, Ask(witness, 2, 1001));
         Assert.Equal(new WitnessRecord(2, false), witness.TakeRecord());
@@ -65,7 +67,7 @@ public sealed class WitnessTests
     [Fact]
     public void LongRight_EndsWithItsOwnersFarewell_AndNoOthers()
     {
-        var witness = new WitnessCluster(7, 0, new WitnessRecord(1, true));
+        var witness = new WitnessCluster(7, 0, new WitnessRecord(1, true), Assert.Fail);
         witness.OnRequest(new(2, 1, new(7, 0), 1, false), 5000);
         Assert.Equal(1u, witness.OwnerAt(5000));
         witness.OnRequest(new(1, 1, new(7, 0), 1, false), 5000);
@@ -108,7 +110,7 @@ public sealed class WitnessTests
         Ask(witness, 1, 1010);
         Assert.Null(witness.OnRequest(old, 1020));
         Assert.Equal(WitnessVerdict.Granted, Ask(witness, 2, 1010 + Token));
-        var other = new WitnessCluster(Run + 1, 0, WitnessRecord.Nobody);
+        var other = new WitnessCluster(Run + 1, 0, WitnessRecord.Nobody, Assert.Fail);
         Assert.Equal(WitnessVerdict.NotYet, other.OnRequest(old, 5000)!.Value.Verdict);
         Assert.Equal(0u, other.OwnerAt(5000));
     }
@@ -156,7 +158,27 @@ public sealed class WitnessTests
     public void Address_ThatIsNone_IsRefused(string text) =>
         Assert.False(WitnessAddress.TryParse(text, out _, out _));
 
-    private static WitnessCluster Started() => new(Run, 0, WitnessRecord.Nobody);
+    [Fact]
+    public void EndOfAWrite_ThatNeverBegan_FailsAnAssertion() =>
+        Assert.Throws<UnreachableException>(() => Started().OnStored(done: false));
+
+    [Fact]
+    public void Grant_ThatCountsFromTheFuture_FailsTheClientsAssertion()
+    {
+        var client = new WitnessClient(1, 100, 0, Assert.Fail);
+        var facts = new WitnessFacts(PeerLiveness.None, Holds: true);
+        _ = client.Handle(new WitnessConfigured(true, false), facts, 1000);
+        _ = client.Handle(new WitnessView([1], 2, false, false), facts, 1000);
+
+        _ = client.Handle(Grant(101, waitedMs: 10), facts, 1010);
+        Assert.True(client.IsQuorate);
+        Assert.Throws<UnreachableException>(() => client.Handle(Grant(102, waitedMs: 11), facts, 1010));
+
+        static WitnessResponded Grant(ulong number, long waitedMs) =>
+            new(new(number, new(Run, number), WitnessVerdict.Granted, false, waitedMs));
+    }
+
+    private static WitnessCluster Started() => new(Run, 0, WitnessRecord.Nobody, Assert.Fail);
 
     private static WitnessRecord? Store(WitnessCluster witness)
     {

@@ -82,6 +82,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
 
     bool IDaemonHost.IsOutOfDescriptors => false;
 
+    void IDaemonHost.OnAssertionFailed(string text) => Assert.Fail(text);
+
     long IAddressQuorum.LeaseUntil => Has(ClusterMutation.OutlivesItsRight) ? long.MaxValue : _quorum.LeaseUntil;
 
     long IAddressQuorum.TakeFrom => Has(ClusterMutation.TakesTooEarly) ? long.MinValue : _quorum.TakeFrom;

@@ -32,7 +32,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
             world.Tell("witness", "starts");
             _core = new WitnessCluster(
                 ++_runs, Has(ClusterMutation.WitnessForgets) ? world.Now - 3_600_000 : world.Now,
-                Has(ClusterMutation.WitnessForgets) ? WitnessRecord.Nobody : _disk);
+                Has(ClusterMutation.WitnessForgets) ? WitnessRecord.Nobody : _disk, Assert.Fail);
         }
     }
 

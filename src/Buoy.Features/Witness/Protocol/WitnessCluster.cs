@@ -1,4 +1,5 @@
 using Buoy.Cluster.Witness;
+using Buoy.Network;
 
 namespace Buoy.Features.Witness.Protocol;
 
@@ -32,11 +33,13 @@ public readonly record struct WitnessRecord(uint Owner, bool IsLong)
 /// <param name="run">A random number that identifies this process.</param>
 /// <param name="startedAt">When this process started, in ms of the clock of <c>now</c>.</param>
 /// <param name="stored">The record that was on disk at the start.</param>
-public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stored)
+/// <param name="report">Reports a failed assertion.</param>
+public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stored, Action<string> report)
 {
     private const int WriteAfterMs = 1000, LongAfterMs = 60_000, MaxNodes = 64;
     private readonly long _startedAt = startedAt;
     private readonly Dictionary<uint, Node> _nodes = [];
+    private readonly Assertions _assertions = new(static () => "the witness", report);
     private WitnessRecord _stored = stored, _wanted = stored;
     private WitnessRecord? _writing;
     private uint _owner = stored.Owner;
@@ -96,8 +99,16 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         node.Seen = q.Seen.Number;
         node.Number = q.Number;
         node.ReceivedAt = now;
+        uint owner = OwnerAt(now);
         TakeBack(q);
-        return Respond(q, q.Wants ? Decide(q, now) : Release(q.Node));
+        var verdict = q.Wants ? Decide(q, now) : Release(q.Node);
+
+        // W1 and W2: no other node has the lease, neither in memory nor after a restart from the disk.
+        bool isGranted = verdict == WitnessVerdict.Granted;
+        _assertions.That(!isGranted || owner == 0 || owner == q.Node);
+        _assertions.That(!isGranted || (_owner == q.Node && Allows(q.Node)));
+        AssertLongLease();
+        return Respond(q, verdict);
     }
 
     /// <summary>
@@ -119,6 +130,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     /// </summary>
     public void OnStored(bool done)
     {
+        _assertions.That(_writing is not null);
         if (done)
         {
             _stored = _writing!.Value;
@@ -129,6 +141,15 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
         {
             _isLong = true;
         }
+
+        AssertLongLease();
+    }
+
+    /// <summary>W4: the owner of a long lease asks no more, so only the disk can tell a restarted witness.</summary>
+    private void AssertLongLease()
+    {
+        _assertions.That(!_isLong || _stored == new WitnessRecord(_owner, IsLong: true));
+        _assertions.That(_isLong || !_takesBack);
     }
 
     /// <summary>W5: revokes a long lease, and ends it once the owner has acknowledged that.</summary>
