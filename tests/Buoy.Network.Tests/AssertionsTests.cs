@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Buoy.Network.Floating;
 
 namespace Buoy.Network.Tests;
 
@@ -25,6 +26,17 @@ public sealed class AssertionsTests
         CheckOwners(assertions, 2);
         CheckOwners(assertions, 3);
         Assert.Equal([Text], _log);
+    }
+
+    [Fact]
+    public void Failure_OfACoreBesideTheGuard_IsLoggedAndCounted()
+    {
+        var node = new AddressNode();
+        var assertions = new Assertions(static () => "the ports", node.Counting(_log.Add)) { Throws = false };
+        List<string> counted = [];
+        node.AssertionFailed = counted.Add;
+        CheckOwners(assertions, 2);
+        Assert.Equal(Assert.Single(_log), Assert.Single(counted));
     }
 
     private static void CheckOwners(Assertions assertions, int owners) => assertions.That(owners <= 1);

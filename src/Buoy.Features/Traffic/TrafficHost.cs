@@ -135,7 +135,7 @@ internal sealed class TrafficHost(
     {
         if (!_addresses.TryGetValue(resource, out var traffic))
         {
-            traffic = new AddressTraffic(IsImpaired, problem);
+            traffic = new AddressTraffic(IsImpaired, node.Counting(problem));
             _addresses[resource] = traffic;
         }
 

@@ -61,6 +61,13 @@ public sealed partial class AddressNode
     /// <summary>Gets each failed assertion of a floating IP, after it has been logged.</summary>
     public Action<string>? AssertionFailed { get; set; }
 
+    /// <summary>Returns a report for <see cref="Assertions"/> that logs a failure and has it counted too.</summary>
+    public Action<string> Counting(Action<string> log) => text =>
+    {
+        log(text);
+        AssertionFailed?.Invoke(text);
+    };
+
     /// <summary>Id of this node.</summary>
     public uint Node { get; set; }
 

@@ -29,7 +29,7 @@ internal sealed class FailbackReadiness(
 
     /// <summary>For each floating IP, the checks that count against this node.</summary>
     private readonly Dictionary<string, List<string>> _failing = [];
-    private readonly Assertions _assertions = new(() => $"the return of {controller.NodeName}", warn);
+    private readonly Assertions _assertions = new(() => $"the return of {controller.NodeName}", node.Counting(warn));
     private List<Preemption> _preemptions = [];
     private ILookup<string, string>? _addressesOf;
     private CibVersion? _configured;

@@ -43,7 +43,7 @@ internal sealed class ImpairmentPublisher
         _feed = feed;
         _warn = warn;
         _check = check;
-        _assertions = new(() => $"the attributes of {controller.NodeName}", warn);
+        _assertions = new(() => $"the attributes of {controller.NodeName}", node.Counting(warn));
         node.Health.Changed += Publish;
         node.Health.IsActive = (balancer, member) => Returns!.IsActive(balancer, member);
         node.Clock.After(PollMs, Poll);
