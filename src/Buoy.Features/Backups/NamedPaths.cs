@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
-using Buoy.Features.Demo.Lab;
 using Buoy.Features.Machine;
 using Buoy.Features.Setup;
 using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Service;
 using Buoy.Shell.Cluster;
 
@@ -115,7 +115,7 @@ internal static partial class NamedPaths
             return [];
         }
 
-        return InUnit(LabProcess.Run(["systemctl", "show", "-p", "ExecStart,EnvironmentFiles", "--", unit]).Output);
+        return InUnit(ShortCommand.Run(["systemctl", "show", "-p", "ExecStart,EnvironmentFiles", "--", unit]).Output);
     }
 
     /// <param name="properties">The unit's properties, as <c>systemctl show</c> prints them.</param>
@@ -140,7 +140,7 @@ internal static partial class NamedPaths
             return [];
         }
 
-        return LabProcess.Run(["systemctl", "show", "--value", "-p", "FragmentPath,DropInPaths", "--", unit])
+        return ShortCommand.Run(["systemctl", "show", "--value", "-p", "FragmentPath,DropInPaths", "--", unit])
             .Output.Split();
     }
 

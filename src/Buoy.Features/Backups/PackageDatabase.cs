@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Security.Cryptography;
-using Buoy.Features.Demo.Lab;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Features.Backups;
 
@@ -81,7 +81,7 @@ internal static class PackageDatabase
     {
         try
         {
-            return LabProcess.Run(command).Output
+            return ShortCommand.Run(command).Output
                 .Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         }
         catch (Win32Exception)

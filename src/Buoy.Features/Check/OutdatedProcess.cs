@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Diagnostics;
 using Buoy.Control;
 using Buoy.Features.Draining;
 using Buoy.Linux.Files;
@@ -90,16 +89,12 @@ internal sealed record OutdatedProcess(int Pid, string Role, string Release)
 
     private static string? AskVersion(string program)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, ["--version"])
+        var result = ShortCommand.Run([program, "--version"], timeoutMs: TimeoutMs);
+        if (result.HasTimedOut)
         {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
-        if (!process.WaitForExit(TimeoutMs))
-        {
-            process.Kill();
             return null;
         }
 
-        return process.StandardOutput.ReadLine()?.Split(' ') is ["buoy", var release, ..] ? release : null;
+        return result.Output.Split('\n')[0].Split(' ') is ["buoy", var release, ..] ? release : null;
     }
 }

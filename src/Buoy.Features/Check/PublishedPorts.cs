@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using Buoy.Features.Demo.Lab;
+using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;
 
 namespace Buoy.Features.Check;
@@ -27,7 +27,7 @@ internal static partial class PublishedPorts
 
     public static List<PublishedPort> OfThisNode(CheckedFiles f) => In(
         string.Join('\n', Listings.Where(static command => File.Exists(command[0]))
-            .Select(static command => LabProcess.Run(command, timeoutMs: TimeoutMs).Output)),
+            .Select(static command => ShortCommand.Run(command, timeoutMs: TimeoutMs).Output)),
         [.. (f.Resources?.Primitives ?? []).SelectMany(static p => p.Addresses).Select(Parse).OfType<IPAddress>()],
         [.. UdpInterfaces.List().Select(static i => Parse($"{i.Address}")).OfType<IPAddress>()]);
 

@@ -268,16 +268,6 @@ internal static class UpgradeCheck
         return null;
     }
 
-    private static (int Status, string Output, string Errors) RunToEnd(ProcessStartInfo start)
-    {
-        start.RedirectStandardInput = true;
-        start.RedirectStandardOutput = true;
-        start.RedirectStandardError = true;
-        using var process = Process.Start(start)!;
-        process.StandardInput.Close();
-        var errors = process.StandardError.ReadToEndAsync();
-        string output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return (process.ExitCode, output, errors.Result);
-    }
+    private static CommandResult RunToEnd(ProcessStartInfo start) =>
+        ShortCommand.Run(start, Timeout.InfiniteTimeSpan, input: "");
 }

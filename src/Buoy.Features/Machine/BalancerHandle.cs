@@ -1,7 +1,6 @@
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Demo.Lab;
 using Buoy.Features.Setup;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
@@ -191,8 +190,8 @@ internal static class BalancerHandle
         }
     }
 
-    private static LabResult Systemctl(string verb, string unit = BalancerUnit.Name) =>
-        LabProcess.Run(["systemctl", verb, unit]);
+    private static CommandResult Systemctl(string verb, string unit = BalancerUnit.Name) =>
+        ShortCommand.Run(["systemctl", verb, unit]);
 
     private static int Fail(string message)
     {

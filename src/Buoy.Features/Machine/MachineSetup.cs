@@ -1,4 +1,3 @@
-using Buoy.Features.Demo.Lab;
 using Buoy.Linux.Processes;
 
 namespace Buoy.Features.Machine;
@@ -25,7 +24,7 @@ internal static class MachineSetup
     /// </summary>
     public static bool WouldRenameRunningUnit(string link, string target) =>
         target.EndsWith(".service", StringComparison.Ordinal) && new FileInfo(link).LinkTarget != target && HasSystemd
-        && LabProcess.Run(["systemctl", "--quiet", "is-active", target], null, 60_000).Status == 0;
+        && ShortCommand.Run(["systemctl", "--quiet", "is-active", target], null, 60_000).Status == 0;
 
     /// <summary>Sets up what is missing, and prints each step. Returns false if a step failed.</summary>
     /// <param name="unitsChanged">Whether systemd must reload its units.</param>
@@ -67,7 +66,7 @@ internal static class MachineSetup
         string problem;
         try
         {
-            var r = LabProcess.Run(command, null, 60_000);
+            var r = ShortCommand.Run(command, null, 60_000);
             problem = r.Status == 0 ? "" : (r.Output + r.Errors).Trim();
         }
         catch (System.ComponentModel.Win32Exception e)

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Features.Demo.Lab;
 using Buoy.Features.Machine;
+using Buoy.Linux.Processes;
 using Buoy.Service;
 
 namespace Buoy.Features.Setup;
@@ -92,7 +92,7 @@ internal static partial class ExternalService
             return null;
         }
 
-        return LabProcess.Run(["systemctl", "show", "--value", "-p", name, unit]).Output.Trim();
+        return ShortCommand.Run(["systemctl", "show", "--value", "-p", name, unit]).Output.Trim();
     }
 
     /// <summary>

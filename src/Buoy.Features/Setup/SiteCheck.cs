@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Agents.Balancer;
 using Buoy.Linux.Files;
+using Buoy.Linux.Processes;
 using Buoy.Replication;
 
 namespace Buoy.Features.Setup;
@@ -98,15 +99,12 @@ internal static partial class SiteCheck
     {
         var start = new ProcessStartInfo(Environment.ProcessPath!, ["balancer", "-c", "-f", "haproxy.cfg"])
         {
-            WorkingDirectory = directory, RedirectStandardOutput = true, RedirectStandardError = true,
-            StandardErrorEncoding = Encoding.UTF8,
+            WorkingDirectory = directory, StandardErrorEncoding = Encoding.UTF8,
         };
         start.Environment["BUOY_CHECK_START"] = "1";
         start.Environment[TlsOffer.Variable] = list;
-        using var check = Process.Start(start)!;
-        string messages = check.StandardError.ReadToEnd();
-        check.WaitForExit();
-        if (check.ExitCode == 0)
+        var (status, _, messages) = ShortCommand.Run(start, Timeout.InfiniteTimeSpan, input: null);
+        if (status == 0)
         {
             return null;
         }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Features.Demo.Lab;
 using Buoy.Features.Invocation;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
@@ -73,7 +72,7 @@ internal static class ReportCommand
     /// </summary>
     private static string Output(string[] command) => CrmReport.OrReason(() =>
     {
-        var result = LabProcess.Run(command, null, TimeoutMs);
+        var result = ShortCommand.Run(command, null, TimeoutMs);
         return result.Output + result.Errors;
     });
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
 using Buoy.Catalog;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Shell.Agents;
 
@@ -149,20 +150,10 @@ public sealed class InstalledAgents : IAgentMetadata
     /// <summary>Runs a program. Returns null if it cannot be started or does not exit in time.</summary>
     internal static AgentRunResult? Execute(ProcessStartInfo start, TimeSpan limit)
     {
-        start.RedirectStandardError = true;
-        start.RedirectStandardOutput = true;
         try
         {
-            using Process p = Process.Start(start)!;
-            Task<string> output = p.StandardOutput.ReadToEndAsync();
-            Task<string> errors = p.StandardError.ReadToEndAsync();
-            if (!Task.WaitAll([output, errors], limit) || !p.WaitForExit(limit))
-            {
-                p.Kill(entireProcessTree: true);
-                return null;
-            }
-
-            return new AgentRunResult(p.ExitCode, output.Result, errors.Result);
+            var result = ShortCommand.Run(start, limit, input: null);
+            return result.HasTimedOut ? null : new AgentRunResult(result.Status, result.Output, result.Errors);
         }
         catch (Win32Exception)
         {

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 using Buoy.Shell.Tools.Frame;
@@ -138,7 +139,7 @@ internal sealed class StonithAdmin(ShellServices services)
             return ControlStatus.NoSuchObject;
         }
 
-        return run.Value.Status == 0 ? 0 : 1;
+        return run.Status == 0 ? 0 : 1;
     }
 
     private int Cluster(OptionReader o, StonithOutput reply)
@@ -328,7 +329,7 @@ internal sealed class StonithAdmin(ShellServices services)
     /// Runs a fence device's agent with the parameters from the CIB. Returns null if the device or its agent does not
     /// exist.
     /// </summary>
-    private (int Status, string Output, string Errors)? Device(string id, string action, ControlConnection connection)
+    private CommandResult? Device(string id, string action, ControlConnection connection)
     {
         var device = services.Source(connection).Query().Root.Descendants("primitive").FirstOrDefault(p =>
             p.Id == id && p.AgentClass == "stonith");
@@ -343,8 +344,7 @@ internal sealed class StonithAdmin(ShellServices services)
             .Where(p => !p.Item1.StartsWith("pcmk_", StringComparison.Ordinal))]);
     }
 
-    private static (int Status, string Output, string Errors)? Call(string agent, (string Name,
-        string Value)[] parameters)
+    private static CommandResult? Call(string agent, (string Name, string Value)[] parameters)
     {
         string? path = agent.Contains('/') ? null : Directories.Select(f =>
             Path.Combine(f, agent)).FirstOrDefault(File.Exists);
@@ -353,24 +353,8 @@ internal sealed class StonithAdmin(ShellServices services)
             return null;
         }
 
-        using var p = Process.Start(new ProcessStartInfo(path)
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
-        var errors = p.StandardError.ReadToEndAsync();
-        try
-        {
-            p.StandardInput.Write(string.Concat(parameters.Select(a => $"{a.Name}={a.Value}\n")));
-            p.StandardInput.Close();
-        }
-        catch (IOException)
-        {
-            // The agent exited without reading its input. Its exit status shows the result.
-        }
-
-        string output = p.StandardOutput.ReadToEnd();
-        p.WaitForExit();
-        return (p.ExitCode, output, errors.Result);
+        string input = string.Concat(parameters.Select(a => $"{a.Name}={a.Value}\n"));
+        return ShortCommand.Run(new ProcessStartInfo(path), Timeout.InfiniteTimeSpan, input);
     }
 
     private static DateTimeOffset Local(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime();

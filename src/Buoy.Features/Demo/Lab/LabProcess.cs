@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Buoy.Linux.Processes;
 
 namespace Buoy.Features.Demo.Lab;
 
@@ -29,25 +30,8 @@ internal static class LabProcess
     /// <summary>Runs a command until it exits, and returns its status and output.</summary>
     public static LabResult Run(IEnumerable<string> command, string? input = null, int timeoutMs = 120_000)
     {
-        using var p = Start(command, redirectInput: true);
-        var output = p.StandardOutput.ReadToEndAsync();
-        var errors = p.StandardError.ReadToEndAsync();
-        if (input is not null)
-        {
-            p.StandardInput.Write(input);
-        }
-
-        p.StandardInput.Close();
-        if (!p.WaitForExit(timeoutMs))
-        {
-            p.Kill(entireProcessTree: true);
-            p.WaitForExit();
-            return new LabResult(124, output.Result, errors.Result
-                + $"\nnot finished after {timeoutMs} ms: {string.Join(' ', command)}");
-        }
-
-        p.WaitForExit();
-        return new LabResult(p.ExitCode, output.Result, errors.Result);
+        var (status, output, errors) = ShortCommand.Run(command, input, timeoutMs);
+        return new LabResult(status, output, errors);
     }
 
     /// <summary>Starts a program with all three streams redirected.</summary>
