@@ -68,9 +68,13 @@ public static class StatusText
         Resources(status, new ResourceSelection(inactive));
 
     /// <summary>The lines of the resources that are selected.</summary>
-    public static IReadOnlyList<string> Resources(ClusterStatus status, ResourceSelection selection)
+    public static IReadOnlyList<string> Resources(ClusterStatus status, ResourceSelection selection) =>
+        [.. ResourceLines(status, selection).Select(static line => line.Text)];
+
+    /// <summary>The same lines, each with the condition of its primitive.</summary>
+    public static IReadOnlyList<StatusLine> ResourceLines(ClusterStatus status, ResourceSelection selection)
     {
-        var lines = new List<string>();
+        var lines = new List<StatusLine>();
         foreach (Resource resource in status.Cluster.Resources)
         {
             if ((resource.Removed && !resource.ActiveNodes().Any(n => n.Online || n.Unclean || !resource.Managed))
@@ -87,11 +91,14 @@ public static class StatusText
 
         if (lines.Count == 0)
         {
-            lines.Add(selection.Inactive ? "* No resources" : "* No active resources");
+            lines.Add(NoResources(selection.Inactive));
         }
 
         return lines;
     }
+
+    /// <summary>The line that stands for an empty list.</summary>
+    public static StatusLine NoResources(bool inactive) => inactive ? "* No resources" : "* No active resources";
 
     private static bool IsActive(Resource resource, ResourceSelection selection) =>
         resource.ActiveNodes().Any(n => selection.Node is null || n.Name == selection.Node);
@@ -179,12 +186,12 @@ public static class StatusText
     }
 
     private static void Add(
-        List<string> lines, Cluster cluster, Resource resource, string indent, ResourceSelection selection)
+        List<StatusLine> lines, Cluster cluster, Resource resource, string indent, ResourceSelection selection)
     {
         switch (resource.Kind)
         {
             case ResourceKind.Leaf:
-                lines.Add(indent + "* " + Leaf(resource));
+                lines.Add(new(indent + "* " + Leaf(resource)) { Condition = ConditionOf(resource) });
                 break;
             case ResourceKind.Group:
                 lines.Add($"{indent}* Resource Group: {resource.Id}{Flags(GroupFlags(resource))}:");
@@ -209,7 +216,7 @@ public static class StatusText
     /// <summary>
     /// Adds one line for each replica, which shows the resource inside with the node of its container.
     /// </summary>
-    private static void AddBundle(List<string> lines, Resource bundle, string indent, bool inactive)
+    private static void AddBundle(List<StatusLine> lines, Resource bundle, string indent, bool inactive)
     {
         BundleOptions options = bundle.Bundle!;
         string set = options.Replicas.Count > 1 ? " set" : "";
@@ -233,9 +240,9 @@ public static class StatusText
             }
 
             string name = replica.Connection?.Id ?? replica.Container.Id;
-            lines.Add($"{indent}  * {Leaf(
-                replica.Child ?? replica.Container, name + (replica.Ip is null ? "" : $" ({replica.Ip})"),
-                replica.Container)}");
+            Resource shown = replica.Child ?? replica.Container;
+            string text = Leaf(shown, name + (replica.Ip is null ? "" : $" ({replica.Ip})"), replica.Container);
+            lines.Add(new($"{indent}  * {text}") { Condition = ConditionOf(shown) });
         }
     }
 
@@ -298,6 +305,19 @@ public static class StatusText
         }
 
         return text.ToString();
+    }
+
+    private static ResourceCondition ConditionOf(Resource leaf)
+    {
+        bool isStopped = leaf.Role is ResourceRole.Stopped or ResourceRole.Unknown && PendingLabel(leaf) is null;
+        return leaf switch
+        {
+            { FailureIgnored: true } => ResourceCondition.FailureIgnored,
+            _ when leaf.Failed || isStopped => ResourceCondition.FailedOrStopped,
+            { Blocked: false, Maintenance: false, Managed: false } => ResourceCondition.Unmanaged,
+            { ActiveOn.Count: > 1 } => ResourceCondition.MultipleActive,
+            _ => ResourceCondition.Ok,
+        };
     }
 
     /// <summary>Returns the label for a primitive's pending operation, or null if it has none.</summary>
@@ -400,7 +420,7 @@ public static class StatusText
     };
 
     private static void AddClone(
-        List<string> lines, Cluster cluster, Resource clone, string indent, ResourceSelection selection)
+        List<StatusLine> lines, Cluster cluster, Resource clone, string indent, ResourceSelection selection)
     {
         bool inactive = selection.Inactive;
         var flags = new List<string>();
@@ -555,7 +575,7 @@ public static class StatusText
             || instance.ActiveNodes().Any(n => n is { Online: false, Unclean: true });
     }
 
-    private static void AddNodes(List<string> lines, string indent, string title, List<string> names)
+    private static void AddNodes(List<StatusLine> lines, string indent, string title, List<string> names)
     {
         if (names.Count > 0)
         {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Scheduler.Output;
 using Buoy.Service;
 
 namespace Buoy.Shell.Status;
@@ -49,11 +50,12 @@ public static class StatusHtml
         var body = new XElement("body");
         foreach (StatusSection section in sections)
         {
-            body.Add(section.Title.Length > 0 ? new XElement("h2", section.Title) : null, section.Title switch
+            body.Add(section.Title.Length > 0 ? new XElement("h2", section.Title) : null, section.Part switch
             {
-                "" => new XElement("p", new XAttribute("class", "warning"), string.Join(' ', section.Lines).Trim()),
-                "Cluster Summary" => new XElement("ul", section.Lines.Select(Summary)),
-                "Node List" when !options.GroupByNode => new XElement("ul", view.Nodes
+                StatusParts.Maintenance => new XElement("p", new XAttribute("class", "warning"),
+                    string.Join(' ', section.Lines.Select(static line => line.Text)).Trim()),
+                StatusParts.Summary | StatusParts.Options => new XElement("ul", section.Lines.Select(Summary)),
+                StatusParts.Nodes when !options.GroupByNode => new XElement("ul", view.Nodes
                     .Where(n => options.Node is null || n.Name == options.Node).Select(n => Node(n, options.Detail))),
                 _ => List([.. section.Lines]),
             });
@@ -64,35 +66,8 @@ public static class StatusHtml
         return b.Append('\n').ToString();
     }
 
-    /// <summary>
-    /// Renders a line of the cluster summary. The label before the colon is bold; in a line without a label, the word
-    /// DISABLED is.
-    /// </summary>
-    private static XElement Summary(string line)
-    {
-        string text = line[2..];
-        int colon = text.IndexOf(": ", StringComparison.Ordinal);
-        if (colon > 0)
-        {
-            string[] parts = text[(colon + 2)..].Trim().Split(" partition ", 2);
-            var item = new XElement("li", Span("bold", text[..(colon + 2)]), new XElement("span", parts[0]));
-            if (parts.Length >= 2)
-            {
-                item.Add(parts[1].Split(' ').Prepend("partition").Select(w => new XElement("span", " " + w)));
-            }
-
-            return item;
-        }
-
-        int disabled = text.IndexOf("DISABLED", StringComparison.Ordinal);
-        if (disabled < 0)
-        {
-            return new XElement("li", new XElement("span", text));
-        }
-
-        return new XElement("li", new XElement("span", text[..disabled]), Span("bold", "DISABLED"),
-            new XElement("span", text[(disabled + 8)..]));
-    }
+    private static XElement Summary(StatusLine line) => new("li",
+        line.Spans!.Select(static span => span.IsBold ? Span("bold", span.Text) : new XElement("span", span.Text)));
 
     private static XElement Node(NodeView n, bool detail)
     {
@@ -134,7 +109,7 @@ public static class StatusHtml
     /// <summary>
     /// Turns indented lines into nested lists. A line that is followed by deeper lines becomes a heading.
     /// </summary>
-    private static XElement List(List<string> lines)
+    private static XElement List(List<StatusLine> lines)
     {
         var list = new XElement("ul");
         for (int i = 0; i < lines.Count;)
@@ -145,14 +120,14 @@ public static class StatusHtml
                 end++;
             }
 
-            string text = lines[i].TrimStart()[2..];
+            string text = lines[i].Text.TrimStart()[2..];
             if (end > i + 1)
             {
                 list.Add(new XElement("li", new XElement("h3", text.TrimEnd(':')), List(lines[(i + 1)..end])));
             }
             else
             {
-                list.Add(new XElement("li", Class(text) is { } style ? Span(style, text) : text));
+                list.Add(new XElement("li", lines[i].Condition is { } state ? Span(Class(state), text) : text));
             }
 
             i = end;
@@ -161,40 +136,16 @@ public static class StatusHtml
         return list;
     }
 
-    private static int Depth(string line) => line.Length - line.TrimStart().Length;
+    private static int Depth(StatusLine line) => line.Text.Length - line.Text.TrimStart().Length;
 
-    /// <summary>Returns the CSS class for a resource's line, or null if the line is not about a resource.</summary>
-    private static string? Class(string text)
+    private static string Class(ResourceCondition condition) => condition switch
     {
-        int at = text.IndexOf("):\t ", StringComparison.Ordinal);
-        if (at < 0)
-        {
-            return null;
-        }
-
-        if (text.Contains("failure ignored", StringComparison.Ordinal))
-        {
-            return "rsc-failure-ignored";
-        }
-
-        if (text.IndexOf("FAILED", at, StringComparison.Ordinal) > 0
-            || text.IndexOf("Stopped", at, StringComparison.Ordinal) > 0)
-        {
-            return "rsc-failed";
-        }
-
-        if (text.Contains("unmanaged", StringComparison.Ordinal))
-        {
-            return "rsc-managed";
-        }
-
-        if (text.IndexOf(" [ ", at, StringComparison.Ordinal) > 0)
-        {
-            return "rsc-multiple";
-        }
-
-        return "rsc-ok";
-    }
+        ResourceCondition.FailureIgnored => "rsc-failure-ignored",
+        ResourceCondition.FailedOrStopped => "rsc-failed",
+        ResourceCondition.Unmanaged => "rsc-managed",
+        ResourceCondition.MultipleActive => "rsc-multiple",
+        _ => "rsc-ok",
+    };
 
     /// <summary>
     /// Writes an element as HTML. An element with one child stays on one line; otherwise its blocks get lines of their

@@ -76,6 +76,20 @@ public static class StatusPrinter
         }
     }
 
+    /// <summary>Returns the condition that <see cref="Line"/> shows. That line names no nodes.</summary>
+    public static ResourceCondition ConditionOf(ResourceView r)
+    {
+        bool isChanging = r.PendingTask is { } task and not "monitor" && PendingLabel(task) is not null;
+        bool isStopped = r.Role == "Stopped" && !isChanging;
+        return r switch
+        {
+            { FailureIgnored: true } => ResourceCondition.FailureIgnored,
+            _ when r.Failed || isStopped => ResourceCondition.FailedOrStopped,
+            { Blocked: false, Maintenance: false, Managed: false } => ResourceCondition.Unmanaged,
+            _ => ResourceCondition.Ok,
+        };
+    }
+
     private static string RoleLabel(ResourceView r)
     {
         if (r.Failed)

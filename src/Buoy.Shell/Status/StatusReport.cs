@@ -9,7 +9,7 @@ using Buoy.Shell.Cluster;
 namespace Buoy.Shell.Status;
 
 /// <summary>A section of a report. Each line starts with two spaces per nesting level and its bullet.</summary>
-public sealed record StatusSection(string Title, IReadOnlyList<string> Lines);
+public sealed record StatusSection(StatusParts Part, string Title, IReadOnlyList<StatusLine> Lines);
 
 /// <summary>The status as crm_mon(8) shows it, in sections that are printed as text or as HTML.</summary>
 public sealed class StatusReport
@@ -47,9 +47,9 @@ public sealed class StatusReport
             string separator = first ? "" : "\n";
             string heading = section.Title.Length > 0 ? section.Title + ":\n" : "";
             o.Write(separator + heading);
-            foreach (string line in section.Lines)
+            foreach (StatusLine line in section.Lines)
             {
-                o.Write($"{(section.Title.Length > 0 ? "  " : "")}{line}\n");
+                o.Write($"{(section.Title.Length > 0 ? "  " : "")}{line.Text}\n");
             }
 
             first = false;
@@ -59,9 +59,10 @@ public sealed class StatusReport
     /// <summary>Returns the sections to show, in order.</summary>
     public IEnumerable<StatusSection> Sections()
     {
-        (StatusParts Part, string Title, Func<IReadOnlyList<string>?> Lines)[] all =
+        (StatusParts Part, string Title, Func<IReadOnlyList<StatusLine>?> Lines)[] all =
         [
-            (StatusParts.Summary | StatusParts.Options, "Cluster Summary", Summary),
+            (StatusParts.Summary | StatusParts.Options, "Cluster Summary",
+                () => new SummaryLines(_cib, _view, _options).At(_now)),
             (StatusParts.Maintenance, "", Maintenance),
             (StatusParts.Nodes, "Node List", Nodes),
             (StatusParts.Resources, ResourcesTitle(), Resources),
@@ -74,20 +75,20 @@ public sealed class StatusReport
                 [.. Bans().Select(b => $"* {b.Id}\tprevents {b.Resource} from running "
                     + $"{(b.Promoted ? "in Promoted role " : "")}on {b.Node}")]),
         ];
-        foreach ((StatusParts part, string title, Func<IReadOnlyList<string>?> lines) in all)
+        foreach ((StatusParts part, string title, Func<IReadOnlyList<StatusLine>?> lines) in all)
         {
             // The titles of the operation history and of the fail counts are shown even if they have no lines.
             bool always = part is StatusParts.Operations or StatusParts.FailCounts;
             if (_options.Has(part) && title != "-" && lines() is { } found && (always || found.Count > 0))
             {
-                yield return new StatusSection(title, found);
+                yield return new StatusSection(part, title, found);
             }
 
             if (part == StatusParts.Failures && _options.Has(StatusParts.Fencing))
             {
                 foreach (var (heading, fencings) in FencingText.Sections(_options.Fencings, _options.FencingLevel))
                 {
-                    yield return new StatusSection(heading, [.. fencings.Select(l => "* " + l)]);
+                    yield return new StatusSection(StatusParts.Fencing, heading, [.. fencings.Select(l => "* " + l)]);
                 }
             }
         }
@@ -123,68 +124,9 @@ public sealed class StatusReport
         return [.. tag.Elements("obj_ref").Select(r => r.Id ?? "")];
     }
 
-    private List<string> Summary()
-    {
-        var lines = new List<string>();
-        Add(StatusParts.Stack, "* Stack: " + (_cib.Property("cluster-infrastructure") ?? "unknown"));
-        NodeView? dc = _view.Nodes.FirstOrDefault(n => n.IsDc);
-        string quorum = CibBoolean.IsTrue((string?)_cib.Root.Attribute("have-quorum"))
-            ? "with quorum" : "WITHOUT quorum";
-        if (dc is null)
-        {
-            Add(StatusParts.Dc, "* Current DC: NONE");
-        }
-        else
-        {
-            string version = _cib.Property("dc-version") ?? "unknown";
-            Add(StatusParts.Dc, $"* Current DC: {Named(dc)} (version {version}) - partition {quorum}");
-        }
-
-        Add(StatusParts.Times, $"* Last updated: {CibDocument.CTime(_now)}");
-        if (_cib.Root.Attribute("cib-last-written") is { } written)
-        {
-            Add(StatusParts.Times, $"* Last change:  {written.Value}{By()}");
-        }
-
-        int nodes = _view.Nodes.Count, instances = _view.Status.InstanceCount;
-        Add(StatusParts.Counts, $"* {nodes} node{(nodes == 1 ? "" : "s")} configured");
-        Add(StatusParts.Counts, $"* {instances} resource instance{(instances == 1 ? "" : "s")} configured{Counts()}");
-        bool symmetric = !CibBoolean.IsFalse(_cib.Property("symmetric-cluster") ?? "true");
-        Add(StatusParts.Options, $"* STONITH of failed nodes {(_view.Status.FencingEnabled ? "enabled" : "disabled")}");
-        Add(StatusParts.Options, $"* Cluster is {(symmetric ? "" : "a")}symmetric");
-        Add(StatusParts.Options, "* No quorum policy: " + (_cib.Property("no-quorum-policy") switch
-        {
-            "freeze" => "Freeze resources",
-            "ignore" => "Ignore",
-            "demote" => "Demote promotable resources and stop all other resources",
-            "suicide" or "fence" => "Suicide",
-            _ => "Stop ALL resources",
-        }));
-        return lines;
-
-        void Add(StatusParts part, string line)
-        {
-            if (_options.Has(part))
-            {
-                lines.Add(line);
-            }
-        }
-    }
-
     private string Named(NodeView n) => _options.Detail ? $"{n.Name} ({n.Id})" : n.Name;
 
-    private string By() => string.Concat(new[] { (" by ", "update-user"), (" via ", "update-client"),
-        (" on ", "update-origin") }.Select(w => (string?)_cib.Root.Attribute(w.Item2) is { } v ? w.Item1 + v : ""));
-
-    private string Counts() => (_view.Status.DisabledCount, _view.Status.BlockedCount) switch
-    {
-        (0, 0) => "",
-        (0, int blocked) => $" ({blocked} BLOCKED from further action due to failure)",
-        (int disabled, 0) => $" ({disabled} DISABLED)",
-        (int disabled, int blocked) => $" ({disabled} DISABLED, {blocked} BLOCKED from further action due to failure)",
-    };
-
-    private List<string> Maintenance()
+    private List<StatusLine> Maintenance()
     {
         if (_view.Status.MaintenanceMode)
         {
@@ -209,14 +151,14 @@ public sealed class StatusReport
         return _view.Nodes.Where(n => Tagged(_cib, name).Contains(n.Name));
     }
 
-    private IReadOnlyList<string> Nodes()
+    private IReadOnlyList<StatusLine> Nodes()
     {
         if (_options is { GroupByNode: false, Detail: false, Node: null })
         {
-            return StatusText.NodeList(_view.Status);
+            return [.. StatusText.NodeList(_view.Status)];
         }
 
-        var lines = new List<string>();
+        var lines = new List<StatusLine>();
         foreach (NodeView n in ShownNodes())
         {
             string kind = n.Kind switch { "remote" => "RemoteNode", "guest" => "GuestNode", _ => "Node" };
@@ -247,11 +189,12 @@ public sealed class StatusReport
             if (_options.Brief)
             {
                 lines.AddRange(here.GroupBy(r => r.Agent).OrderBy(g => g.Key, StringComparer.Ordinal)
-                    .Select(g => $"    * {g.Count()}\t({g.Key}):\tActive "));
+                    .Select(g => new StatusLine($"    * {g.Count()}\t({g.Key}):\tActive ")));
             }
             else
             {
-                lines.AddRange(here.Select(r => "    * " + StatusPrinter.Line(r)));
+                lines.AddRange(here.Select(r =>
+                    new StatusLine("    * " + StatusPrinter.Line(r)) { Condition = StatusPrinter.ConditionOf(r) }));
             }
         }
 
@@ -292,7 +235,7 @@ public sealed class StatusReport
         _ => "Active Resources",
     };
 
-    private IReadOnlyList<string> Resources()
+    private IReadOnlyList<StatusLine> Resources()
     {
         var selection = new ResourceSelection(_options.Inactive, _options.Detail, _options.Node, _only);
         if (_options is { Brief: true, GroupByNode: false })
@@ -300,7 +243,7 @@ public sealed class StatusReport
             return Brief(selection);
         }
 
-        IReadOnlyList<string> lines = StatusText.Resources(_view.Status, selection);
+        IReadOnlyList<StatusLine> lines = StatusText.ResourceLines(_view.Status, selection);
         if (InLines)
         {
             return lines;
@@ -311,12 +254,12 @@ public sealed class StatusReport
     }
 
     /// <summary>Splits the lines into one block per top-level resource.</summary>
-    private static IEnumerable<List<string>> Blocks(IReadOnlyList<string> lines)
+    private static IEnumerable<List<StatusLine>> Blocks(IReadOnlyList<StatusLine> lines)
     {
-        List<string> block = [];
-        foreach (string line in lines)
+        List<StatusLine> block = [];
+        foreach (StatusLine line in lines)
         {
-            if (block.Count > 0 && !line.StartsWith(' '))
+            if (block.Count > 0 && !line.Text.StartsWith(' '))
             {
                 yield return block;
                 block = [];
@@ -332,14 +275,15 @@ public sealed class StatusReport
     /// Returns the brief resource list: first the top-level primitives, counted by agent and node, then the other
     /// resources. The members of groups are counted in the same way.
     /// </summary>
-    private List<string> Brief(ResourceSelection selection)
+    private List<StatusLine> Brief(ResourceSelection selection)
     {
-        List<string> lines = [.. Counted([.. _view.Resources.Where(r => r.Kind == "primitive" && IsAsked(r))], "")];
+        List<StatusLine> lines =
+            [.. Counted([.. _view.Resources.Where(r => r.Kind == "primitive" && IsAsked(r))], "")];
         foreach (ResourceView r in _view.Resources.Where(r => r.Kind != "primitive" && IsAsked(r)))
         {
-            IReadOnlyList<string> own = StatusText.Resources(
+            IReadOnlyList<StatusLine> own = StatusText.ResourceLines(
                 _view.Status, selection with { Only = new HashSet<string> { r.Id } });
-            if (own is ["* No resources"] or ["* No active resources"])
+            if (own is [var only] && only == StatusText.NoResources(_options.Inactive))
             {
                 continue;
             }
@@ -349,13 +293,13 @@ public sealed class StatusReport
 
         if (lines.Count == 0)
         {
-            return [_options.Inactive ? "* No resources" : "* No active resources"];
+            return [StatusText.NoResources(_options.Inactive)];
         }
 
         return lines;
     }
 
-    private IEnumerable<string> Counted(List<ResourceView> primitives, string indent)
+    private IEnumerable<StatusLine> Counted(List<ResourceView> primitives, string indent)
     {
         foreach (IGrouping<string, ResourceView> agent in primitives.GroupBy(p => p.Agent)
             .OrderBy(g => g.Key, StringComparer.Ordinal))
@@ -374,9 +318,9 @@ public sealed class StatusReport
         }
     }
 
-    private List<string> Attributes()
+    private List<StatusLine> Attributes()
     {
-        var lines = new List<string>();
+        var lines = new List<StatusLine>();
         foreach (NodeView n in ShownNodes().Where(n => n.Online && Shown(n).Any()))
         {
             lines.Add($"* Node: {Named(n)}:");
@@ -431,9 +375,9 @@ public sealed class StatusReport
         return null;
     }
 
-    private List<string> Operations()
+    private List<StatusLine> Operations()
     {
-        var lines = new List<string>();
+        var lines = new List<StatusLine>();
         HashSet<string> online = [.. ShownNodes().Where(n => n.Online).Select(n => n.Name)];
         foreach (IGrouping<string, OperationView> node in _view.Operations.GroupBy(x => x.Node)
             .Where(g => online.Contains(g.Key)))
@@ -471,14 +415,14 @@ public sealed class StatusReport
     internal bool IsAsked(string id) => _only is null
         || _view.Resources.SelectMany(r => r.Primitives()).FirstOrDefault(p => p.Id == id) is { } r && IsAsked(r);
 
-    private List<string>? FailCounts()
+    private List<StatusLine>? FailCounts()
     {
         if (!ShownNodes().Any(n => n.Online))
         {
             return null;
         }
 
-        var lines = new List<string>();
+        var lines = new List<StatusLine>();
         foreach (NodeView n in ShownNodes().Where(n => n.Online))
         {
             var failed = _view.Resources.SelectMany(r => r.Primitives()).DistinctBy(p => p.Id).Where(IsAsked)
@@ -487,8 +431,8 @@ public sealed class StatusReport
             if (failed.Count > 0)
             {
                 lines.Add($"* Node: {Named(n)}:");
-                lines.AddRange(failed.Select(f =>
-                    $"  * {f.Id}: migration-threshold={StatusPrinter.Threshold(_cib, f.Id)}{f.Text}"));
+                lines.AddRange(failed.Select(f => new StatusLine(
+                    $"  * {f.Id}: migration-threshold={StatusPrinter.Threshold(_cib, f.Id)}{f.Text}")));
             }
         }
 
@@ -499,7 +443,7 @@ public sealed class StatusReport
     public IEnumerable<OperationView> ShownFailures() => _view.Failures.Where(f =>
         (_options.Node is null || ShownNodes().Any(n => n.Name == f.Node)) && (_only is null || IsAsked(f.Resource)));
 
-    private List<string> Failures() => [.. ShownFailures().Select(f => "* " + FailureLine(f))];
+    private List<StatusLine> Failures() => [.. ShownFailures().Select(f => "* " + FailureLine(f))];
 
     private string FailureLine(OperationView f)
     {
@@ -513,9 +457,9 @@ public sealed class StatusReport
             + $"last-rc-change='{CibDocument.CTime(f.LastChange)}', queued={f.QueueTime}ms, exec={f.ExecTime}ms";
     }
 
-    private List<string> Tickets()
+    private List<StatusLine> Tickets()
     {
-        var lines = new List<string>();
+        var lines = new List<StatusLine>();
         foreach (var ticket in TicketStates(_cib))
         {
             string state = ticket.Granted ? "granted" : "revoked";
