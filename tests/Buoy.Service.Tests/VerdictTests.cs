@@ -251,12 +251,16 @@ public sealed class VerdictTests
     }
 
     [Theory]
-    [InlineData("MAINT (resolution)", "DNS gives no address for the servers of web.")]
-    [InlineData("DOWN", ClientFindings.CheckServers)]
-    public void ServersThatDnsHasLost_GetTheirOwnAdvice(string state, string advice)
+    [InlineData("MAINT (resolution)", "web", "DNS gives no address for the servers of web.")]
+    [InlineData("DOWN", "web", "Check the servers and the way to them; buoy top has each check's result.")]
+    [InlineData("DOWN", "api", "Check the servers and the way to them; buoy top has each check's result. DNS gives no")]
+    public void ServersThatDnsHasLost_GetTheirOwnAdvice(string state, string lost, string advice)
     {
-        var verdict = WithServers(true, PortState.Idle, Server("web", state), Server("web", "MAINT (resolution)"));
-        Assert.StartsWith(advice, verdict.Problems[0].Advice);
+        var verdict = WithServers(true, PortState.Idle, Server("web", state), Server(lost, "MAINT (resolution)"));
+        var problem = verdict.Problems[0];
+        Assert.StartsWith(advice, problem.Advice);
+        Assert.Equal(
+            problem.Advice!.Replace("buoy top", "the table SERVER"), problem.AdviceBesideServers ?? problem.Advice);
     }
 
     [Fact]

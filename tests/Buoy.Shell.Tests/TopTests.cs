@@ -55,7 +55,7 @@ public sealed class TopTests
         using var shell = new OfflineShell(CibDocument.Empty().ToXml());
         ServiceSummary summary = new(ServiceState.Warning, "")
         {
-            Problems = [new(ServiceState.Warning, "", ClientFindings.CheckServers, "backend_down")],
+            Problems = [new(ServiceState.Warning, "", "see buoy top", "backend_down") { AdviceBesideServers = "up" }],
             Probes = [new("http://site/", "192.0.2.1", "status 200", ["a"], ["b"], [])],
         };
         string screen = new ClusterTop(shell.Services).Screen(new(CibDocument.Empty(), [], summary), colour: false);

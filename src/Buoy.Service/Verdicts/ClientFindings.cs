@@ -6,8 +6,6 @@ namespace Buoy.Service.Verdicts;
 /// <summary>Turns the traffic counters of real clients into findings for the operator.</summary>
 public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
 {
-    public const string CheckServers = "Check the servers and the way to them; buoy top has each check's result.";
-
     public bool AreCounted => reports.Any(static r => r.Ports is not null);
 
     public bool AreServed => reports.Any(static r => r.IsServed);
@@ -70,8 +68,8 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         .. from backend in reports.SelectMany(static r => r.Down).GroupBy(static d => d.Key, static d => d.Value)
            let title = $"Backend {backend.Key} has no server up"
            select backend.Contains(true)
-               ? Outage(Reason.BackendDown, title, "Clients ask for it.", CheckServers) with { IsCause = true }
-               : Warning(Reason.BackendDown, title, "", CheckServers),
+               ? Outage(Reason.BackendDown, title, "Clients ask for it.").BlamingServers() with { IsCause = true }
+               : Warning(Reason.BackendDown, title).BlamingServers(),
         .. reports.Where(static r => r.Stranger is not null).Select(static r => Warning(Reason.AddressConflict,
             $"Another host uses {r.Address}", $"{r.Stranger} claimed it in the last five minutes.",
             "Find that MAC address at the switch, and give its host another IP address.")),

@@ -34,6 +34,12 @@ public sealed record Finding(Health Health, string Title, string Text)
     /// <summary>What to do, where the text does not say it.</summary>
     public string? Advice { get; init; }
 
+    /// <summary>The advice for a screen that shows the servers' checks itself, if it differs there.</summary>
+    public string? AdviceBesideServers { get; init; }
+
+    /// <summary>Whether the advice is to check the servers.</summary>
+    public bool BlamesServers => AdviceBesideServers is not null;
+
     /// <summary>The name of the reason in the JSON and the metrics.</summary>
     public string Label => JsonNamingPolicy.SnakeCaseLower.ConvertName(Reason.ToString());
 
@@ -58,6 +64,13 @@ public sealed record Finding(Health Health, string Title, string Text)
     /// <inheritdoc cref="Impact.Outage"/>
     public static Finding Outage(Reason reason, string title, string text = "", string? advice = null) =>
         Warning(reason, title, text, advice) with { Health = Health.Critical, Impact = Impact.Outage };
+
+    internal Finding BlamingServers()
+    {
+        return this with { Advice = With("buoy top"), AdviceBesideServers = With("the table SERVER") };
+
+        static string With(string view) => $"Check the servers and the way to them; {view} has each check's result.";
+    }
 
     internal static string Plain(string text) => text.Replace('\u00a0', ' ').ReplaceLineEndings(" ");
 

@@ -18,15 +18,14 @@ internal sealed class ResourceFindings(ClusterOverview o)
         [
             .. o.Instances.Where(r => IsDown(r.Key)).Select(StoppedService).OfType<Finding>(),
             .. from impairment in impairments
-               let advice = impairment.Kind == "servers" ? ClientFindings.CheckServers
-                   : MoveAdvice(impairment) + ImpairmentText.Advice(impairment)
                let passesNowhere = impairment is { Check: not null, Fitter.Count: 0 }
-               select Outage(ReasonOf(impairment), ImpairmentText.Title(impairment), "", advice)
-                   with { Quote = impairment.Reason, DeniesFailover = passesNowhere },
+               let outage = Outage(ReasonOf(impairment), ImpairmentText.Title(impairment))
+                   with { Quote = impairment.Reason, DeniesFailover = passesNowhere }
+               select impairment.Kind == "servers" ? outage.BlamingServers()
+                   : outage with { Advice = MoveAdvice(impairment) + ImpairmentText.Advice(impairment) },
             .. from row in impairments.Count == 0 ? rows : []
                where row.Name == "BACKEND" && row.State.StartsWith("DOWN", StringComparison.Ordinal)
-               select Outage(
-                   Reason.BackendDown, $"Backend {row.Proxy} has no server up", "", ClientFindings.CheckServers),
+               select Outage(Reason.BackendDown, $"Backend {row.Proxy} has no server up").BlamingServers(),
         ];
     }
 

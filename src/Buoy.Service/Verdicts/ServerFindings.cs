@@ -34,8 +34,8 @@ internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<Ser
         }
 
         return _servers.Where(static server => server.IsDown).Select(static server => server.Proxy).Distinct()
-            .Select(static backend => Finding.Warning(
-                Reason.BackendDown, $"Backend {backend} has no server up", "", ClientFindings.CheckServers));
+            .Select(static backend =>
+                Finding.Warning(Reason.BackendDown, $"Backend {backend} has no server up").BlamingServers());
     }
 
     private Finding WithDoubt(Finding finding)
@@ -53,7 +53,7 @@ internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<Ser
     /// </summary>
     private Finding WithDnsAdvice(Finding finding)
     {
-        if (finding.Advice != ClientFindings.CheckServers)
+        if (!finding.BlamesServers)
         {
             return finding;
         }
@@ -68,7 +68,14 @@ internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<Ser
 
         string advice = $"DNS gives no address for the servers of {Finding.And(unresolved)}. Check their names, and "
             + "the name servers of the section resolvers.";
-        bool hasFailedChecks = _servers.Exists(static server => server.IsDown);
-        return finding with { Advice = hasFailedChecks ? $"{finding.Advice} {advice}" : advice };
+        if (!_servers.Exists(static server => server.IsDown))
+        {
+            return finding with { Advice = advice, AdviceBesideServers = null };
+        }
+
+        return finding with
+        {
+            Advice = $"{finding.Advice} {advice}", AdviceBesideServers = $"{finding.AdviceBesideServers} {advice}",
+        };
     }
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Buoy.Service.Verdicts;
 
 /// <param name="Nodes">The nodes that currently have the floating IP.</param>
@@ -8,7 +10,12 @@ public sealed record ClientSummary(string At, string Node, string State, long Ar
 
 /// <param name="Advice">What to do, or null if the text already says that.</param>
 /// <param name="Reason">See <see cref="Finding.Label"/>.</param>
-public sealed record ServiceProblem(ServiceState State, string Text, string? Advice, string Reason);
+public sealed record ServiceProblem(ServiceState State, string Text, string? Advice, string Reason)
+{
+    /// <inheritdoc cref="Finding.AdviceBesideServers"/>
+    [JsonIgnore]
+    public string? AdviceBesideServers { get; init; }
+}
 
 /// <summary>
 /// The result of <c>buoy status</c>. The properties appear in its JSON, so they must never be renamed.
@@ -115,7 +122,10 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     {
         var state = finding.Health == Health.Critical ? ServiceState.Critical : ServiceState.Warning;
         string? advice = finding.Advice is null ? null : facts.Spelled(finding.Advice);
-        return new ServiceProblem(state, finding.Sentence, advice, finding.Label);
+        return new ServiceProblem(state, finding.Sentence, advice, finding.Label)
+        {
+            AdviceBesideServers = finding.AdviceBesideServers,
+        };
     }
 
     private static IEnumerable<string> Unchecked(ClusterOverview o, Verdict verdict)

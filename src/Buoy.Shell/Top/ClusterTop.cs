@@ -220,7 +220,8 @@ public sealed partial class ClusterTop(ShellServices services)
             foreach (var problem in problems.Take(MaxProblems))
             {
                 b.Append(Paint($"{problem.State,-10}", Colour(problem.State)) + problem.Text + "\n");
-                b.Append(problem.Advice is null ? "" : $"{"  To do",-10}{AdviceHere(problem.Advice)}\n");
+                string? advice = problem.AdviceBesideServers ?? problem.Advice;
+                b.Append(advice is null ? "" : $"{"  To do",-10}{advice}\n");
             }
 
             if (problems.Count > MaxProblems)
@@ -266,9 +267,6 @@ public sealed partial class ClusterTop(ShellServices services)
         ServiceState.Warning => Yellow,
         _ => Red,
     };
-
-    private static string AdviceHere(string advice) =>
-        advice.Replace("buoy top has", "the table SERVER has", StringComparison.Ordinal);
 
     private static string Colour(ProbeSummary probe) => probe switch
     {
