@@ -25,7 +25,7 @@ public static class PeerTexts
     /// <summary>The end of a warning about files that an apply has loaded.</summary>
     private const string UndoAdvice = "; to go back: buoy apply --undo";
 
-    private const string StartDone = " start done on ";
+    private const string StartDone = " start done on ", FirstAnswer = " first answer";
 
     /// <param name="isConfigured">Whether the obstacle follows from the configuration, and so is not a fault.</param>
     public static TakeoverObstacle ObstacleOf(string? text, bool isConfigured) => text?.Split(' ') switch
@@ -77,6 +77,14 @@ public static class PeerTexts
     /// <summary>Returns the start that a step of a failover records, or null for any other step.</summary>
     public static ResourceStart? StartOf(string step) =>
         step.Split(StartDone) is [var resource, var node] ? new(resource, node) : null;
+
+    /// <summary>Returns the floating IP whose first new client a step records, or null for any other step.</summary>
+    public static string? FirstClientOf(string step) =>
+        step.EndsWith(FirstAnswer, StringComparison.Ordinal) ? step[..^FirstAnswer.Length] : null;
+
+    /// <summary>Whether the reason in a node's attribute is a BGP daemon that does not respond.</summary>
+    public static bool IsSilentBgpDaemon(string reason) =>
+        reason.EndsWith("does not respond", StringComparison.Ordinal);
 
     /// <summary>Whether a balancer's error is about a socket on this IP address.</summary>
     public static bool IsBindErrorOf(string error, string address) =>

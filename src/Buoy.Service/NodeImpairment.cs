@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Control;
 
 namespace Buoy.Service;
 
@@ -56,7 +57,7 @@ public sealed record NodeImpairment(
     public bool IsPresumed { get; init; }
 
     /// <summary>Whether the node's BGP daemon does not respond, so that the route may still be announced.</summary>
-    public bool IsUnconfirmed => Reason.EndsWith(Catalog.BuiltInAgents.UnresponsiveBgpDaemon, StringComparison.Ordinal);
+    public bool IsUnconfirmed => PeerTexts.IsSilentBgpDaemon(Reason);
 
     public bool ServesNobody => Partial is null && !IsMinor;
 

@@ -35,6 +35,18 @@ public sealed class PeerTextsTests
     public void Cause_OfAStoredFailover_ShowsAFailure(string cause, bool isUnplanned) =>
         Assert.Equal(isUnplanned, PeerTexts.IsUnplanned(cause));
 
+    [Theory]
+    [InlineData("address first answer", "address")]
+    [InlineData("address start done on lb2", null)]
+    public void Step_OfAFirstClient_NamesItsAddress(string step, string? address) =>
+        Assert.Equal(address, PeerTexts.FirstClientOf(step));
+
+    [Theory]
+    [InlineData("BIRD does not respond", true)]
+    [InlineData("no BGP session is established", false)]
+    public void Reason_OfAnImpairedPeer_ShowsASilentBgpDaemon(string reason, bool isSilent) =>
+        Assert.Equal(isSilent, PeerTexts.IsSilentBgpDaemon(reason));
+
     [Fact]
     public void Steps_OfAStoredFailover_HaveTheirKindsAndStarts()
     {

@@ -196,6 +196,6 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             return "membership changed";
         }
 
-        return step.What.Replace(" first answer", " got its next new client", StringComparison.Ordinal);
+        return PeerTexts.FirstClientOf(step.What) is { } address ? $"{address} got its next new client" : step.What;
     }
 }
