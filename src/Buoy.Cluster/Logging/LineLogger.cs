@@ -1,15 +1,12 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Logging;
 
 /// <summary>
 /// A logger that hands each message as one line to a writer: corosync.conf's <c>logging</c> section decides what the
-/// writer is (file, standard error, syslog), whether a time stands before it (<c>timestamp</c>), and the lowest level
-/// (<c>debug</c>).
+/// writer is (file, standard error, syslog), and the lowest level (<c>debug</c>). The writer adds the time.
 /// </summary>
-public sealed class LineLogger(Action<LogLevel, string> write, LogLevel lowest = LogLevel.Information,
-    bool timestamp = true) : ILogger
+public sealed class LineLogger(Action<LogLevel, string> write, LogLevel lowest = LogLevel.Information) : ILogger
 {
     /// <inheritdoc/>
     public IDisposable? BeginScope<TState>(TState state)
@@ -31,8 +28,8 @@ public sealed class LineLogger(Action<LogLevel, string> write, LogLevel lowest =
         write(logLevel, Prefix(logLevel, eventId) + formatter(state, exception).Replace('\n', ' '));
     }
 
-    /// <summary>Returns the start of a log line: the current time, the event id and the level.</summary>
-    public string Prefix(LogLevel logLevel, EventId eventId)
+    /// <summary>Returns the start of a log line: the event id and the level.</summary>
+    public static string Prefix(LogLevel logLevel, EventId eventId)
     {
         string level = logLevel switch
         {
@@ -42,9 +39,6 @@ public sealed class LineLogger(Action<LogLevel, string> write, LogLevel lowest =
             LogLevel.Error => "error",
             _ => "crit",
         };
-        string time = timestamp
-            ? DateTimeOffset.Now.ToString("MMM dd HH:mm:ss.fff ", CultureInfo.InvariantCulture)
-            : "";
-        return $"{time}buoy cluster [{eventId.Id}] {level}: ";
+        return $"buoy cluster [{eventId.Id}] {level}: ";
     }
 }

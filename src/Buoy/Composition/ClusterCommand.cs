@@ -127,8 +127,7 @@ internal static class ClusterCommand
 
         DescriptorBudget.Raise();
         using var log = new DaemonLog(config.Logging);
-        var lines = new LineLogger(log.Write,
-            config.Logging.Debug ? LogLevel.Debug : LogLevel.Information, config.Logging.Timestamp != "off");
+        var lines = new LineLogger(log.Write, config.Logging.Debug ? LogLevel.Debug : LogLevel.Information);
         using var logger = new RepeatLimiter(lines);
         string? fatal = null;
         var addresses = new Network.Floating.AddressNode();
@@ -201,7 +200,7 @@ internal static class ClusterCommand
                     Balancers = balancers,
                     Log = line => LogAgent(logger, line),
                     Relay = (resource, texts) => log.Relay(
-                        $"{lines.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
+                        $"{LineLogger.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
                 }),
                 new ClusterScheduler());
             ContainerInit.AwaitDrains(text => RingLog.Stopping(logger, text));

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
@@ -80,7 +81,10 @@ internal sealed class DaemonLog : IDisposable
     /// <summary>Writes a line for each text. The file and standard error get all of them in one write.</summary>
     private void WriteEach(LogLevel level, LogLevel filterLevel, string prefix, IReadOnlyList<string> texts)
     {
-        string lines = prefix + string.Join('\n' + prefix, texts);
+        string time = _settings.Timestamp == "off"
+            ? ""
+            : DateTimeOffset.Now.ToString("MMM dd HH:mm:ss.fff ", CultureInfo.InvariantCulture);
+        string lines = time + prefix + string.Join($"\n{time}{prefix}", texts);
 
         // A container's log file is lost when it stops, and it has no syslog.
         if (_settings.ToStderr || ContainerInit.IsThisProcess)
@@ -97,8 +101,7 @@ internal sealed class DaemonLog : IDisposable
         if (_syslog is not null && Passes(severity, _settings.SyslogPriority))
         {
             // Syslog adds its own timestamp to each line.
-            string untimed = prefix[Math.Max(0, prefix.IndexOf("buoy cluster [", StringComparison.Ordinal))..];
-            _ = _syslog.WriteEach((_facility * 8) + SeverityOf(level), untimed, texts);
+            _ = _syslog.WriteEach((_facility * 8) + SeverityOf(level), prefix, texts);
         }
     }
 
