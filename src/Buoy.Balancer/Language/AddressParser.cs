@@ -103,16 +103,19 @@ internal static partial class AddressParser
                     throw new ConfigurationException($"dgram-type address not acceptable in '{text}'");
                 case "quic4" or "quic6":
                     throw new ConfigurationException(
-                        $"'{text}' is a QUIC address, which only the bind line of a frontend can have.");
+                        $"'{text}' is a QUIC address, which only the bind line of a frontend can have.")
+                    {
+                        BeginsWithAddress = true,
+                    };
                 case "abnsz" or "rhttp" or "backend":
-                    throw new ConfigurationException($"'{prefix}@' is not supported yet");
+                    throw new ConfigurationException($"'{prefix}@' is not supported yet") { BeginsWithAddress = true };
                 case "sockpair" when int.TryParse(rest, out int pair):
                     if (OpenSocket(pair) >= 0 && isOfProxy)
                     {
                         return new("", null, 0, 0, "") { Fd = pair, IsSocketPair = true };
                     }
 
-                    throw new ConfigurationException($"'{text}' is not supported yet");
+                    throw new ConfigurationException($"'{text}' is not supported yet") { BeginsWithAddress = true };
                 case "sockpair":
                     throw new ConfigurationException(
                         $"expected the number of a descriptor in '{text}', but got '{rest}'");

@@ -33,4 +33,7 @@ internal sealed class ConfigurationException(string message) : Exception(message
     /// Whether a host is neither an IP address nor a name that resolves. HAProxy lays that error out differently.
     /// </summary>
     public bool IsInvalidAddress { get; init; }
+
+    /// <summary>The message begins with the address, so a caller need not put that before it.</summary>
+    public bool BeginsWithAddress { get; init; }
 }

@@ -64,9 +64,19 @@ internal static class SourceParser
             return null;
         }
 
+        SourceConfig source;
         try
         {
-            var source = Address(context, context[1], range: false);
+            source = Address(context, context[1], range: false);
+        }
+        catch (ConfigurationException e)
+        {
+            context.Alert(e.BeginsWithAddress ? e.Message : $"'source {context[1]}' : {e.Message}");
+            return null;
+        }
+
+        try
+        {
             int i = 1;
             while (context[i + 1] is "usesrc" or "interface")
             {
@@ -83,8 +93,7 @@ internal static class SourceParser
         }
         catch (ConfigurationException e)
         {
-            bool own = e.Message.StartsWith('\'');
-            context.Alert(own ? e.Message : $"'source {context[1]}' : {e.Message}");
+            context.Alert(e.Message);
         }
 
         return null;

@@ -247,7 +247,7 @@ internal sealed unsafe class LuaCall
 
         // Only the collector knows whether the script has kept its sockets for a later call. And Lua's string buffers
         // fail without a collection, so a full heap would fail the next call too.
-        if (OpenSockets > 0 || Error?.Contains("not enough memory", StringComparison.Ordinal) == true)
+        if (OpenSockets > 0 || (Error is not null && State.WasHeapFull))
         {
             State.Collect();
         }

@@ -45,8 +45,22 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     /// Whether a parser error is due to a feature or library that Buoy does not have. HAProxy would report any other
     /// error too.
     /// </summary>
-    private static bool IsBuoyLimitation(string error) => error.Contains("not supported", StringComparison.Ordinal)
-        || error.Contains("cannot be loaded", StringComparison.Ordinal);
+    private static bool IsBuoyLimitation(SampleContext context, string name, bool isConverter)
+    {
+        if (!isConverter)
+        {
+            return context.FindFetch(name) is null && UnsupportedSamples.HasFetch(name);
+        }
+
+        if (context.FindConverter(name) is not { } converter)
+        {
+            return UnsupportedSamples.HasConverter(name);
+        }
+
+        bool needsPcre = name == "regsub" || name.StartsWith("map_reg", StringComparison.Ordinal);
+        return (converter.NeedsOpenSsl && Linux.PlatformCryptography.Problem is not null)
+            || (needsPcre && Linux.Pcre2Pattern.Load() is not null);
+    }
 
     /// <summary>Whether this fetch or converter refuses some arguments that HAProxy accepts from a script.</summary>
     private static bool IsStricter(string name) =>
@@ -137,7 +151,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
         // A variable may have any type, so any converter may follow it.
         string text = $"{(isConverter ? "var(txn.input)," : "")}{s.Text(1)}({string.Join(',', quoted)})";
         var expression = SampleParser.Parse(text, context, out string error)
-            ?? throw (IsBuoyLimitation(error) || IsStricter(s.Text(1))
+            ?? throw (IsBuoyLimitation(context, s.Text(1), isConverter) || IsStricter(s.Text(1))
                 ? new LuaFaultException(error) : new LuaException(error));
         context.Pending.ForEach(pending => Resolve(pending.Argument, call.Scope!));
         return expression;

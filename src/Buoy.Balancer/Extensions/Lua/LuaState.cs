@@ -23,7 +23,7 @@ internal sealed unsafe class LuaState
     private struct Heap
     {
         public long Used, Limit;
-        public bool IsInScript;
+        public bool IsInScript, WasFull;
     }
 
     public LuaState(LuaRuntime runtime, int thread)
@@ -135,7 +135,14 @@ internal sealed unsafe class LuaState
 
     public void Release(int reference) => luaL_unref(Main.Handle, Registry, reference);
 
-    public void Collect() => _ = lua_gc(Main.Handle, 2);
+    public void Collect()
+    {
+        _heap->WasFull = false;
+        _ = lua_gc(Main.Handle, 2);
+    }
+
+    /// <summary>Whether an allocation has met the limit since the last <see cref="Collect"/>.</summary>
+    public bool WasHeapFull => _heap->WasFull;
 
     /// <summary>
     /// Installs a counting allocator if there is a limit; otherwise Lua's own is faster. Both use realloc.
@@ -164,6 +171,7 @@ internal sealed unsafe class LuaState
         {
             if (more > 0 && heap->IsInScript && heap->Used + more > heap->Limit)
             {
+                heap->WasFull = true;
                 return 0;
             }
 
