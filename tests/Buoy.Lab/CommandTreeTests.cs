@@ -93,6 +93,10 @@ public sealed class CommandTreeTests
     public void Completion_KnowsValues_AndLeavesFilesToTheShell(string line, string offered) =>
         Assert.Equal(offered, Run("complete", line).Output);
 
+    [Fact]
+    public void OverviewWriter_WithoutARunDirectory_EndsQuietly() =>
+        Assert.Equal(new LabResult(0, "", ""), Run(Features.Web.OverviewPublisher.Subcommand));
+
     private static LabResult Run(params string[] words) =>
         LabProcess.Run(["env", "BUOY_RUN=/nonexistent", LabCluster.Binary(), .. words]);
 }

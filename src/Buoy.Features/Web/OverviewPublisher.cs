@@ -36,7 +36,16 @@ internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
             cards = panel.Unknown(e);
         }
 
-        ClusterPanel.Publish(ControlPaths.RunDirectory, $"<style>{Html.Asset("overview.css")}</style>{cards.Text}");
+        string html = $"<style>{Html.Asset("overview.css")}</style>{cards.Text}";
+        try
+        {
+            ClusterPanel.Publish(ControlPaths.RunDirectory, html);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // The removal of the run directory looks like a request. The daemon reports it, and makes the files again.
+        }
+
         return 0;
     }
 
