@@ -136,6 +136,6 @@ def configure(site, node, names):
     on(node, "crm configure primitive power stonith:fence_switch")
     wait(node, "crm status | grep 'power.*Started'", 30)
     on(node, "crm configure role reader read xpath:/cib", "crm configure property enable-acl=true")
-    await_page(node, CONSOLE, "state is unknown")
+    await_page(node, CONSOLE, "permission to read the CIB denied")
     on(node, IDLE)
     site.await_response()
