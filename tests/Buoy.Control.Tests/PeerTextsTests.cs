@@ -20,7 +20,11 @@ public sealed class PeerTextsTests
     [InlineData("no response in time", FenceFailure.Timeout)]
     [InlineData("the node was lost", FenceFailure.Other)]
     public void FenceFailure_OfAPeer_HasItsKind(string text, FenceFailure kind) =>
-        Assert.Equal(kind, PeerTexts.FenceFailureOf(text));
+        Assert.Equal(kind, PeerTexts.FenceFailureOf(text, null));
+
+    [Fact]
+    public void FenceFailure_WithACode_IsNotReadFromItsWords() =>
+        Assert.Equal(FenceFailure.Other, PeerTexts.FenceFailureOf("no response in time", FenceFailure.Other));
 
     [Theory]
     [InlineData("lb1 was lost", true)]
@@ -30,6 +34,18 @@ public sealed class PeerTextsTests
     [InlineData("the check db passes on lb1", false)]
     public void Cause_OfAStoredFailover_ShowsAFailure(string cause, bool isUnplanned) =>
         Assert.Equal(isUnplanned, PeerTexts.IsUnplanned(cause));
+
+    [Theory]
+    [InlineData("address first answer", "address")]
+    [InlineData("address start done on lb2", null)]
+    public void Step_OfAFirstClient_NamesItsAddress(string step, string? address) =>
+        Assert.Equal(address, PeerTexts.FirstClientOf(step));
+
+    [Theory]
+    [InlineData("BIRD does not respond", true)]
+    [InlineData("no BGP session is established", false)]
+    public void Reason_OfAnImpairedPeer_ShowsASilentBgpDaemon(string reason, bool isSilent) =>
+        Assert.Equal(isSilent, PeerTexts.IsSilentBgpDaemon(reason));
 
     [Fact]
     public void Steps_OfAStoredFailover_HaveTheirKindsAndStarts()

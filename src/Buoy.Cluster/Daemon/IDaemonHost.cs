@@ -2,7 +2,6 @@ using System.Net;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Witness;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Guard;
 
 namespace Buoy.Cluster.Daemon;
@@ -47,6 +46,9 @@ internal interface IDaemonHost
     void Carry(ControllerEffect effect);
 
     void AfterEffects();
+
+    /// <summary>Logs a failed assertion, and counts it for the status.</summary>
+    void OnAssertionFailed(string text);
 
     /// <summary>Leaves the ring and exits the process.</summary>
     /// <param name="inOrder">True if the shutdown completed cleanly.</param>

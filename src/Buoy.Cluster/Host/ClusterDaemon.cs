@@ -21,7 +21,6 @@ using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Guard;
 using Microsoft.Extensions.Logging;
 
@@ -79,7 +78,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         Directory.CreateDirectory(options.RunDirectory);
         _pidFile = Path.Combine(options.RunDirectory, "cluster.pid");
         loop.Faults = _faults = new FaultHost(loop, engine, _log);
-        options.Addresses?.AssertionFailed = text => _faults.Note("assertion", text);
+        options.Addresses?.AssertionFailed = ((IDaemonHost)this).OnAssertionFailed;
         _exits = new ExitRecord(options.RunDirectory, scheduler);
         if (_exits.UncleanExits > 0)
         {
@@ -116,7 +115,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _faults.Core = _core;
         _controller = _core.Controller;
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
-            () => Log.Controller(_log, LogTopic.Configuration, "the disk has room again: the CIB is written"));
+            () => Log.Controller(_log, new LogEvent.CibWrittenAgain()));
         _control = new ControlServer(loop, Path.Combine(options.RunDirectory, Path.GetFileName(ControlPaths.Socket)),
             OnRequest,
             id => Feed(new ControlClientGone(id)), text => Log.Control(_log, text));
@@ -150,6 +149,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     }
 
     bool IDaemonHost.IsApplyPending(string balancer) => _context.LacksFiles(balancer);
+
+    void IDaemonHost.OnAssertionFailed(string text) => _faults.Note("assertion", text);
 
     bool IDaemonHost.IsOutOfDescriptors => DescriptorBudget.IsExhausted();
 
@@ -213,7 +214,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 throw new IOException(problem);
             }
 
-            _options.Ready?.Invoke();
+            _options.Ready?.Invoke(_inProcess.Call);
             _loop.Run();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -312,7 +313,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
     private void OnFileProblem(string text)
     {
-        Log.Controller(_log, LogTopic.Problem, text);
+        Log.Problem(_log, text);
         _faults.Count(FaultReport.StoredFile, text);
     }
 
@@ -374,11 +375,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 _parameters.Store(p.ResourceId, p.Sets);
                 break;
             case LogRecord l:
-                Log.Controller(_log, l.Topic, l.Text);
-                if (l.Fault is { } fault)
+                Log.Controller(_log, l.Event);
+                if (l.Event is LogEvent.Fault fault)
                 {
-                    var (part, message) = fault;
-                    _faults.Count(part, message);
+                    _faults.Count(fault.Part, fault.Error.Message);
                 }
 
                 break;

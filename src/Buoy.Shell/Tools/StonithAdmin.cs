@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
 using Buoy.Shell.Tools.Frame;
@@ -138,23 +139,14 @@ internal sealed class StonithAdmin(ShellServices services)
             return ControlStatus.NoSuchObject;
         }
 
-        return run.Value.Status == 0 ? 0 : 1;
+        return run.Status == 0 ? 0 : 1;
     }
 
     private int Cluster(OptionReader o, StonithOutput reply)
     {
         using ControlConnection connection = services.Connect();
-        ControlResponse Ask(string command, params (string Name, string Value)[] arguments)
-        {
-            try
-            {
-                return new ControlResponse(ControlStatus.Ok, connection.Call(command, null, arguments));
-            }
-            catch (CibException e)
-            {
-                return new ControlResponse(e.Status, "", e.Message);
-            }
-        }
+        ControlResponse Ask(string command, params (string Name, string Value)[] arguments) =>
+            connection.Request(command, null, arguments);
 
         try
         {
@@ -278,21 +270,21 @@ internal sealed class StonithAdmin(ShellServices services)
         }
 
         string why = r.Error ?? "";
-        var (status, text) = ClassifyFailure(r.Status, why);
+        var (status, text) = ClassifyFailure(r);
         reply.Error($"{Name}: Couldn't {verb} {node}: {text}"
             + (why.Length > 0 && r.Status != ControlStatus.NotConnected ? $" ({why})" : ""));
         return status;
     }
 
     /// <summary>Returns the exit status and the error text for a failed fencing request.</summary>
-    private static (int Status, string Text) ClassifyFailure(int status, string why)
+    private static (int Status, string Text) ClassifyFailure(ControlResponse response)
     {
-        if (status == ControlStatus.NotConnected)
+        if (response.Status == ControlStatus.NotConnected)
         {
-            return (status, "Transport endpoint is not connected");
+            return (response.Status, "Transport endpoint is not connected");
         }
 
-        return PeerTexts.FenceFailureOf(why) switch
+        return PeerTexts.FenceFailureOf(response.Error ?? "", response.FenceFailure) switch
         {
             FenceFailure.NoDevice => (ControlStatus.NoSuchObject, "No such device"),
             FenceFailure.Timeout => (ControlStatus.Timeout, "Timer expired"),
@@ -337,7 +329,7 @@ internal sealed class StonithAdmin(ShellServices services)
     /// Runs a fence device's agent with the parameters from the CIB. Returns null if the device or its agent does not
     /// exist.
     /// </summary>
-    private (int Status, string Output, string Errors)? Device(string id, string action, ControlConnection connection)
+    private CommandResult? Device(string id, string action, ControlConnection connection)
     {
         var device = services.Source(connection).Query().Root.Descendants("primitive").FirstOrDefault(p =>
             p.Id == id && p.AgentClass == "stonith");
@@ -352,8 +344,7 @@ internal sealed class StonithAdmin(ShellServices services)
             .Where(p => !p.Item1.StartsWith("pcmk_", StringComparison.Ordinal))]);
     }
 
-    private static (int Status, string Output, string Errors)? Call(string agent, (string Name,
-        string Value)[] parameters)
+    private static CommandResult? Call(string agent, (string Name, string Value)[] parameters)
     {
         string? path = agent.Contains('/') ? null : Directories.Select(f =>
             Path.Combine(f, agent)).FirstOrDefault(File.Exists);
@@ -362,24 +353,8 @@ internal sealed class StonithAdmin(ShellServices services)
             return null;
         }
 
-        using var p = Process.Start(new ProcessStartInfo(path)
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
-        var errors = p.StandardError.ReadToEndAsync();
-        try
-        {
-            p.StandardInput.Write(string.Concat(parameters.Select(a => $"{a.Name}={a.Value}\n")));
-            p.StandardInput.Close();
-        }
-        catch (IOException)
-        {
-            // The agent exited without reading its input. Its exit status shows the result.
-        }
-
-        string output = p.StandardOutput.ReadToEnd();
-        p.WaitForExit();
-        return (p.ExitCode, output, errors.Result);
+        string input = string.Concat(parameters.Select(a => $"{a.Name}={a.Value}\n"));
+        return ShortCommand.Run(new ProcessStartInfo(path), Timeout.InfiniteTimeSpan, input);
     }
 
     private static DateTimeOffset Local(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime();

@@ -72,10 +72,11 @@ internal static class ClusterCommand
 
     /// <summary>Runs the daemon on the files that a pod has written.</summary>
     /// <param name="ready">Called on the daemon's thread, once it accepts commands.</param>
-    public static int StartInPod(Action ready) =>
+    public static int StartInPod(Action<DaemonCall> ready) =>
         Start(NodeFiles.Corosync, null, test: false, onCorosync: false, ready);
 
-    private static int Start(string path, string? authkey, bool test, bool onCorosync, Action? ready = null)
+    private static int Start(
+        string path, string? authkey, bool test, bool onCorosync, Action<DaemonCall>? ready = null)
     {
         CorosyncConfig config;
         try
@@ -126,8 +127,7 @@ internal static class ClusterCommand
 
         DescriptorBudget.Raise();
         using var log = new DaemonLog(config.Logging);
-        var lines = new LineLogger(log.Write,
-            config.Logging.Debug ? LogLevel.Debug : LogLevel.Information, config.Logging.Timestamp != "off");
+        var lines = new LineLogger(log.Write, config.Logging.Debug ? LogLevel.Debug : LogLevel.Information);
         using var logger = new RepeatLimiter(lines);
         string? fatal = null;
         var addresses = new Network.Floating.AddressNode();
@@ -148,7 +148,7 @@ internal static class ClusterCommand
                     Logger = logger,
                     StateDirectory = Path.Combine(ThisProgram.StateDirectory, "cib"),
                     Reloaded = log.Open,
-                    Ready = (() => Notify(logger)) + ready,
+                    Ready = (_ => Notify(logger)) + ready,
                     Starting = loop =>
                     {
                         CountRepeats(loop, logger);
@@ -200,7 +200,7 @@ internal static class ClusterCommand
                     Balancers = balancers,
                     Log = line => LogAgent(logger, line),
                     Relay = (resource, texts) => log.Relay(
-                        $"{lines.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
+                        $"{LineLogger.Prefix(LogLevel.Information, RingLog.AgentEvent)}{resource} balancer: ", texts),
                 }),
                 new ClusterScheduler());
             ContainerInit.AwaitDrains(text => RingLog.Stopping(logger, text));

@@ -4,7 +4,6 @@ using Buoy.Cluster.Controller;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Witness;
 using Buoy.Membership;
-using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Microsoft.Extensions.Logging;
@@ -82,6 +81,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
     bool IDaemonHost.IsApplyPending(string balancer) => Machine.IsApplyPending;
 
     bool IDaemonHost.IsOutOfDescriptors => false;
+
+    void IDaemonHost.OnAssertionFailed(string text) => Assert.Fail(text);
 
     long IAddressQuorum.LeaseUntil => Has(ClusterMutation.OutlivesItsRight) ? long.MaxValue : _quorum.LeaseUntil;
 
@@ -179,7 +180,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
                 _writer.Write(p);
                 break;
             case LogRecord l:
-                Tell($"{l.Topic}: {l.Text}");
+                var (topic, sentence) = LogSentences.Of(l.Event);
+                Tell($"{topic}: {sentence}");
                 break;
             case RespondToControl a:
                 World.Operator.OnAnswer(a.RequestId, a.Response);

@@ -169,8 +169,8 @@ internal sealed class FencingManager(
         var other = _fencings.Values.FirstOrDefault(o => o.Wish.Target == f.Target && o.Wish.Action == f.Action);
         var pending = new PendingFencing(f, other?.Coordinator ?? Coordinator(f), RunOf(f.Target));
         _fencings[f.Id] = pending;
-        context.Log(LogTopic.Fencing, $"{f.Client} on {context.NameOf(f.Origin)} wants {f.Target} fenced ({f.Action})"
-            + (other is null ? "" : ", which is under way"));
+        context.Log(new LogEvent.FencingRequested(
+            f.Target, f.Action, f.Client, context.NameOf(f.Origin), IsUnderWay: other is not null));
         cluster.OpenRecord($"{f.Target} is to be {(f.Action == "on" ? "let in" : "fenced")}");
         if (other is null && pending.Coordinator == context.Options.NodeId)
         {
@@ -207,7 +207,7 @@ internal sealed class FencingManager(
             ?? PlanFor(f.Target);
         foreach (string missing in plan.Missing)
         {
-            context.Log(LogTopic.Problem, $"fencing {f.Target}: {missing}");
+            context.Log(new LogEvent.FencingPlanIncomplete(f.Target, missing));
         }
 
         var run = new FencingRun(plan, f.Target, f.Action, f.TimeoutMs, f.DelayMs);
@@ -226,8 +226,7 @@ internal sealed class FencingManager(
         {
             // The run is kept until its result is delivered, so that a view in between does not start a second one.
             context.Send(new FenceDoneMessage(f.Id, f.Target, f.Action, v.Ok, v.Delegate, v.Device, v.Reason, f.Origin,
-                f.Client,
-                f.RequestId, context.WallSeconds, pending.Run));
+                f.Client, f.RequestId, context.WallSeconds, pending.Run) { Failure = v.Failure });
             return;
         }
 
@@ -260,7 +259,7 @@ internal sealed class FencingManager(
             .FirstOrDefault(d => d.Id == o.Device);
         if (device is null)
         {
-            context.Send(new FenceStepMessage(o.Id, o.Step, 1, "the device is not configured any more"));
+            context.Send(FailedStep(o, "the device is not configured any more"));
             return;
         }
 
@@ -274,11 +273,14 @@ internal sealed class FencingManager(
         };
         long call = cluster.NextCall();
         _fenceCalls[call] = (o.Id, o.Step);
-        context.Log(LogTopic.Fencing, $"{o.Task} of {o.Target} with {o.Device} ({o.Agent})");
+        context.Log(new LogEvent.FenceAgentCalled(o.Target, o.Task, o.Device, o.Agent));
         context.Effects.Add(new ExecuteOperation(call, new AgentRequest(
             new AgentName("stonith", null, o.Agent), $"{o.Device} for {o.Target}", o.Task, 0, o.TimeoutMs, 0,
                 attributes)));
     }
+
+    private static FenceStepMessage FailedStep(FenceOrderMessage o, string reason) =>
+        new(o.Id, o.Step, 1, reason) { Failure = FenceFailure.Other };
 
     private void OnWatchdogOrder(FenceOrderMessage o, PendingFencing pending)
     {
@@ -289,7 +291,7 @@ internal sealed class FencingManager(
             Watchdogs.IsTarget |= isMeant;
             var step = isMeant
                 ? new FenceStepMessage(o.Id, o.Step, 0, "")
-                : new FenceStepMessage(o.Id, o.Step, 1, "the node has joined again");
+                : FailedStep(o, "the node has joined again");
             context.Send(step);
         }
 
@@ -330,7 +332,11 @@ internal sealed class FencingManager(
             rc = 1;
         }
 
-        context.Send(new FenceStepMessage(call.Id, call.Step, rc, StatusWriter.XmlText(e.Result.ExitReason)));
+        var failure = e.Result.Status == OperationStatus.Timeout ? FenceFailure.Timeout : FenceFailure.Other;
+        context.Send(new FenceStepMessage(call.Id, call.Step, rc, StatusWriter.XmlText(e.Result.ExitReason))
+        {
+            Failure = rc == 0 ? null : failure,
+        });
         return true;
     }
 
@@ -343,7 +349,8 @@ internal sealed class FencingManager(
 
         if (s.Rc != 0 || run.Current.Node != FencingPlan.NoNode)
         {
-            run.OnResult(s.Step, s.Rc, s.Reason, context.Now.Ms);
+            bool hasTimedOut = PeerTexts.FenceFailureOf(s.Reason, s.Failure) == FenceFailure.Timeout;
+            run.OnResult(s.Step, s.Rc, s.Reason, context.Now.Ms, hasTimedOut);
             Continue(_fencings[s.Id], run);
         }
         else if (run.Wait is { } wait)
@@ -384,7 +391,7 @@ internal sealed class FencingManager(
             _fencings.Remove(f.Id);
             _fencingRuns.Remove(f.Id);
             context.Deadlines.Remove(Deadline + f.Id);
-            Respond(f.Origin, f.RequestId, d.Ok, d.Reason);
+            Respond(f.Origin, f.RequestId, d.Ok, d.Reason, d.Failure);
         }
 
         if (confirmed)
@@ -396,8 +403,9 @@ internal sealed class FencingManager(
         string? reason = d.Ok ? null : StatusWriter.XmlText(d.Reason);
         Remember(new FencingReport(
             d.Id, d.Target, d.Action, context.NameOf(d.Origin), d.Client, d.Delegate, outcome, d.At, d.Device, reason));
-        string how = d.Ok ? $"by {d.Delegate} with {d.Device}" : $"failed: {d.Reason}";
-        context.Log(d.Ok ? LogTopic.Fencing : LogTopic.Problem, $"{d.Action} of {d.Target} for {d.Client} {how}");
+        context.Log(d.Ok
+            ? new LogEvent.FencingSucceeded(d.Target, d.Action, d.Client, d.Delegate, d.Device)
+            : new LogEvent.FencingFailed(d.Target, d.Action, d.Client, d.Reason));
         cluster.Step(d.Ok ? $"{d.Target} fenced" : $"fencing of {d.Target} failed");
         alerts.Fencing(d);
         if (d.Ok)
@@ -422,9 +430,7 @@ internal sealed class FencingManager(
             _fenceFailures[attempts] = (count, count >= max);
             if (count >= max)
             {
-                context.Log(
-                    LogTopic.Problem, $"fencing {d.Target} failed {count} times; next attempt after a membership "
-                    + "or configuration change");
+                context.Log(new LogEvent.FencingGivenUp(d.Target, count));
             }
         }
 
@@ -518,17 +524,17 @@ internal sealed class FencingManager(
     /// </summary>
     public void EndAsFenced(string by)
     {
-        context.Log(LogTopic.Problem, $"this node was fenced by {by}, but still runs: the daemon exits at once");
+        context.Log(new LogEvent.FencedButRunning(by));
         string reaction = context.Cib.Option("fencing-reaction") ?? "stop";
         context.Effects.Add(new ExitFenced(WatchdogRules.FencedStatus, reaction == "panic"));
     }
 
-    private void Respond(uint origin, long request, bool ok, string reason)
+    private void Respond(uint origin, long request, bool ok, string reason, FenceFailure? failure = null)
     {
         if (request != 0 && origin == context.Options.NodeId)
         {
             context.Effects.Add(new RespondToControl(request, ok ? new ControlResponse(ControlStatus.Ok, reason)
-                : new ControlResponse(ControlStatus.Error, "", reason)));
+                : new ControlResponse(ControlStatus.Error, "", reason) { FenceFailure = failure }));
         }
     }
 
