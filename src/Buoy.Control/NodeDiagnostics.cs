@@ -49,6 +49,9 @@ public sealed record BalancerDiagnostics(string Resource, bool Listens, string? 
 
     /// <summary>The proxies that reject all their traffic because of those.</summary>
     public IReadOnlyList<string>? Closed { get; init; }
+
+    /// <summary>The host names that it lacks an address for, each with its server or its place.</summary>
+    public IReadOnlyList<string>? Unresolved { get; init; }
 }
 
 /// <summary>An address that the balancer has bound.</summary>

@@ -41,6 +41,9 @@ public sealed record Inventory(
     /// <summary>The proxies that reject all their traffic because of those.</summary>
     public IReadOnlyList<string> Closed { get; init; } = [];
 
+    /// <summary>The host names that it still lacks an address for, each with its server or its place.</summary>
+    public IReadOnlyList<string> Unresolved { get; init; } = [];
+
     /// <summary>The balancer's <see cref="TlsOffer"/>s, which only an apply reads.</summary>
     public byte[] Offers { get; init; } = [];
 
@@ -58,6 +61,7 @@ public sealed record Inventory(
             Offers = r.ReadBytes(r.ReadInt32()),
             Mistakes = Optional(),
             Closed = Optional(),
+            Unresolved = Optional(),
         };
 
         List<string> Optional() => r.BaseStream.Position == body.Length ? [] : List(r.ReadString);
@@ -94,12 +98,10 @@ public sealed record Inventory(
         w.Write(Certificates.Select(static c => (byte)c.Part).ToArray());
         w.Write(Offers.Length);
         w.Write(Offers);
-        if (Mistakes.Count > 0)
+        foreach (var texts in (IReadOnlyList<string>[])[Mistakes, Closed, Unresolved])
         {
-            w.Write(Mistakes.Count);
-            Mistakes.ToList().ForEach(w.Write);
-            w.Write(Closed.Count);
-            Closed.ToList().ForEach(w.Write);
+            w.Write(texts.Count);
+            texts.ToList().ForEach(w.Write);
         }
 
         return bytes.ToArray();

@@ -77,6 +77,12 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 
     public IReadOnlyList<IReadOnlyList<LogTargetConfig>> OtherLogs { get; init; } = [];
 
+    /// <summary>The names, other than those of servers, without which a cluster's balancer has started.</summary>
+    public IReadOnlyList<(string Name, Language.SourcePlace Place)> MissingNames { get; init; } = [];
+
+    /// <summary>The servers whose names did not resolve at such a start, by their indexes.</summary>
+    public IReadOnlyList<int> UnresolvedServers { get; init; } = [];
+
     /// <summary>The places of the errors that a cluster's start has survived.</summary>
     public IReadOnlyList<string> Mistakes { get; init; } = [];
 

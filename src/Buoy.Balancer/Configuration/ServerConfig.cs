@@ -18,6 +18,9 @@ public sealed record ServerConfig
     public required int Id { get; init; }
     public required string Name { get; init; }
 
+    /// <summary>The only family of addresses that its name may have, or null for any.</summary>
+    public System.Net.Sockets.AddressFamily? Family { get; init; }
+
     /// <summary>Whether <see cref="Id"/> was set with <c>id</c>.</summary>
     public bool ForcedId { get; init; }
 

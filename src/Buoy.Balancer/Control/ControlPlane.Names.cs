@@ -22,6 +22,8 @@ public sealed partial class ControlPlane
     /// <summary>Called once, when no backend is waiting for its first addresses any more.</summary>
     private Action? _named;
 
+    internal LateNames LateNames => field ??= new(this);
+
     /// <summary>
     /// Calls back on the control thread when every backend whose servers have only host names has an address or a DNS
     /// response, at the latest after <paramref name="limitMs"/>. Call it after <see cref="Start"/>.

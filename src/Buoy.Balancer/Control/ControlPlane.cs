@@ -290,6 +290,7 @@ public sealed partial class ControlPlane : IDisposable
             Acme.Prepare();
         }
 
+        LateNames.Start();
         _startWarnings = State.Config.Global.StatsFile is { } path ? StatsFile.Load(State, path) : [];
         _quic = new(_loop, State.Quic);
         if (_quic.Open(State.Config.ClusterSocket) is { } problem)
@@ -372,6 +373,7 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>Stops the thread, closes everything and sends the queued log lines.</summary>
     public void Dispose()
     {
+        LateNames.Dispose();
         if (_started)
         {
             _loop.Post(() => _peers.WhenTaught(_loop.Stop));

@@ -149,20 +149,8 @@ public static class BalancerProgram
             return Daemon.Spawn(prefix, args, messages);
         }
 
-        bool replacesWorker = role is { Former: >= 0 };
-        var loaded = FileListingLoader.Run(
-            line.Files,
-            new LoadOptions
-            {
-                LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing, GlobalLines = line.GlobalLines,
-                OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagedPemPolicy.Refuses(line, role),
-                MasterWorker = line.MasterWorker || role is not null,
-                SurvivesMistakes = IsRunByCluster && !replacesWorker,
-
-                // The master does not apply setenv: all later workers would inherit its variables, even after they are
-                // removed from the configuration.
-                Export = line.MasterWorker && role is null ? null : Environment.SetEnvironmentVariable,
-            });
+        var tolerance = ToleranceOf(line, role);
+        var loaded = tolerance.Judge(FileListingLoader.Run(line.Files, tolerance.Options));
         if (loaded.Config is not { } config)
         {
             messages.Write(loaded.Diagnostics);
@@ -185,7 +173,8 @@ public static class BalancerProgram
         }
 
         messages.Write([.. line.Ignored, .. loaded.Diagnostics]);
-        var addresses = InitialAddresses.Resolve(config);
+        var addresses = tolerance.Resolve(config, () => line.Check ? null : ClusterSocket.AskForServers());
+        config = config with { UnresolvedServers = addresses.Unresolved };
         messages.Write(line.IgnoreUnresolved
             ? addresses.Diagnostics.Where(d => d.Severity != Severity.Alert) : addresses.Diagnostics);
         if (addresses.Failed && !line.IgnoreUnresolved)
@@ -217,7 +206,8 @@ public static class BalancerProgram
             return NotStartable;
         }
 
-        if (line.Check && StartCheck.Wanted && StartCheck.Problems(config).ToList() is { Count: > 0 } problems)
+        if (line.Check && StartCheck.Wanted
+            && StartCheck.Problems(config, tolerance.MayLack).ToList() is { Count: > 0 } problems)
         {
             problems.ForEach(p => messages.Write(Severity.Alert, p));
             return 1;
@@ -247,6 +237,24 @@ public static class BalancerProgram
         }
 
         return 1;
+    }
+
+    private static StartTolerance ToleranceOf(CommandLine line, WorkerRole? role)
+    {
+        bool replacesWorker = role is { Former: >= 0 };
+        var options = new LoadOptions
+        {
+            LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing, GlobalLines = line.GlobalLines,
+            OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagedPemPolicy.Refuses(line, role),
+            MasterWorker = line.MasterWorker || role is not null,
+            SurvivesMistakes = IsRunByCluster && !replacesWorker,
+
+            // The master does not apply setenv: all later workers would inherit its variables, even after they are
+            // removed from the configuration.
+            Export = line.MasterWorker && role is null ? null : Environment.SetEnvironmentVariable,
+        };
+        string? servedTree = Environment.GetEnvironmentVariable(StartTolerance.ServedTreeVariable);
+        return new(IsRunByCluster, options.RefusesDamagedPem, servedTree, line.Files, options);
     }
 
     /// <summary>

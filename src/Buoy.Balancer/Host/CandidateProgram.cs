@@ -108,6 +108,7 @@ public static class CandidateProgram
         {
             LocalPeer = line.LocalPeer, GlobalLines = line.GlobalLines, OnlyIpv4 = line.OnlyIpv4,
             MasterWorker = line.MasterWorker, Export = Environment.SetEnvironmentVariable, SurvivesMistakes = true,
+            SurvivesMissingNames = true,
         };
         string? tree = Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable);
         var loaded = ReferencedFiles.Record(new FileList(), tree, () => ConfigurationLoader.Load(line.Files, options));

@@ -78,10 +78,14 @@ internal static class ClusterSocket
             return null;
         }
 
-        return new RecentRequests(config, shards) { Inherited = isReload ? AskForSample(path) : null };
+        return new RecentRequests(config, shards) { Inherited = isReload ? Ask(path, SampledRequest.Command) : null };
     }
 
-    private static string? AskForSample(string path)
+    /// <summary>Returns the servers' state of the balancer that still has the cluster's socket, or null.</summary>
+    public static string? AskForServers() =>
+        Environment.GetEnvironmentVariable(Socket) is { Length: > 0 } path ? Ask(path, "show servers state") : null;
+
+    private static string? Ask(string path, string command)
     {
         const int PatienceMs = 500;
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -90,7 +94,7 @@ internal static class ClusterSocket
         try
         {
             socket.Connect(new UnixDomainSocketEndPoint(path));
-            socket.Send(ByteText.Bytes(SampledRequest.Command + '\n'));
+            socket.Send(ByteText.Bytes(command + '\n'));
             using var reader = new StreamReader(new NetworkStream(socket));
             socket.Shutdown(SocketShutdown.Send);
             return reader.ReadToEnd();

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Links;
@@ -19,7 +20,8 @@ internal static class StartCheck
     public static bool Wanted => Environment.GetEnvironmentVariable(Variable) == "1";
 
     /// <summary>Returns one message for each problem, worded as a failing start would word it.</summary>
-    public static IEnumerable<string> Problems(BalancerConfig config)
+    /// <param name="mayLack">Whether a <c>bind</c> may have an address that this machine lacks.</param>
+    public static IEnumerable<string> Problems(BalancerConfig config, Predicate<IPAddress>? mayLack = null)
     {
         foreach (var socket in config.Global.StatsSockets)
         {
@@ -37,7 +39,7 @@ internal static class StartCheck
             {
                 problem = $"cannot bind UNIX socket (No such file or directory) [{path}]";
             }
-            else if (bind.EndPoint is not null && BindError(bind) is { } error)
+            else if (bind.EndPoint is not null && BindError(bind, mayLack) is { } error)
             {
                 problem = $"cannot bind socket ({error}) for [{bind.EndPoint}]";
             }
@@ -62,7 +64,7 @@ internal static class StartCheck
     /// so it causes no error. A missing address is an error only if the caller has listed the floating IPs that a
     /// failover adds.
     /// </summary>
-    private static string? BindError(BindConfig bind)
+    private static string? BindError(BindConfig bind, Predicate<IPAddress>? mayLack)
     {
         if (bind.Interface is not null || bind.Namespace is not null)
         {
@@ -88,7 +90,8 @@ internal static class StartCheck
             return e.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse => "Address already in use",
-                SocketError.AddressNotAvailable when knowsFloatingIps => "Cannot assign requested address",
+                SocketError.AddressNotAvailable when knowsFloatingIps && mayLack?.Invoke(bind.EndPoint!.Address) != true
+                    => "Cannot assign requested address",
                 _ => null,
             };
         }

@@ -78,6 +78,12 @@ internal static unsafe class ListenerSocket
             return Fail(fd, failure, name, out error);
         }
 
+        // A cluster's balancer must start even if a line still names a floating IP that has been removed.
+        if (Environment.GetEnvironmentVariable(FloatingVariable) is not null)
+        {
+            Set(fd, IPPROTO_IP, FreeBind, 1);
+        }
+
         if (DataSyscalls.bind(fd, &address, address.Length) < 0)
         {
             return Fail(fd, "cannot bind socket", name, out error);

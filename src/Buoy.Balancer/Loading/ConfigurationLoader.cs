@@ -89,9 +89,11 @@ public sealed class ConfigurationLoader
     private LoadResult LoadWithinLimits(IReadOnlyList<string> paths, LoadOptions options)
     {
         ReferencedFiles.Refused = Refuse;
+        var names = new VanishedNames(() => _context.Place);
+        NameLookup.Vanished = options.SurvivesMissingNames ? names : null;
         try
         {
-            return LoadAll(paths, options);
+            return LoadAll(paths, options) with { AskedNames = names.Asked, MissingNames = names.Missing };
         }
         catch (LimitException e)
         {
@@ -105,6 +107,7 @@ public sealed class ConfigurationLoader
         finally
         {
             ReferencedFiles.Refused = null;
+            NameLookup.Vanished = null;
         }
     }
 

@@ -74,6 +74,12 @@ public sealed record LoadOptions
     /// </summary>
     public bool SurvivesMistakes { get; init; }
 
+    /// <summary>
+    /// Whether a name that does not resolve is only listed in <see cref="LoadResult.MissingNames"/>. Its line then
+    /// leads nowhere.
+    /// </summary>
+    public bool SurvivesMissingNames { get; init; }
+
     /// <summary><c>-dD</c>: whether diagnostic warnings are printed.</summary>
     public bool Diagnosing { get; init; }
 }

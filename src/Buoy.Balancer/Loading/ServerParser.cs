@@ -131,6 +131,14 @@ internal static class ServerParser
             throw new ConfigurationException($"the address of server '{context[1]}' is no valid name for DNS");
         }
 
+        // A name behind ipv4@ or ipv6@ is resolved at once. If that has failed, it is treated like any other name.
+        if (VanishedNames.IsStandIn(a.Address))
+        {
+            NameLookup.Vanished!.Missing.Remove((a.Host, context.Place));
+            defaults = defaults with { Family = a.Address!.AddressFamily, InitAddr = ["libc"], Resolvers = null };
+            a = a with { Address = null };
+        }
+
         return defaults with
         {
             Proxy = proxy.Index, Name = context[1], Host = a.Host, Port = a.Port, Address = a.Address,

@@ -24,7 +24,7 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
     private long _checkedAt;
     private IReadOnlyList<BindDiagnostics> _binds = [];
     private IReadOnlyList<CertificateDiagnostics> _certificates = [];
-    private IReadOnlyList<string> _paused = [], _damage = [], _mistakes = [], _closed = [];
+    private IReadOnlyList<string> _paused = [], _damage = [], _mistakes = [], _closed = [], _unresolved = [];
 
     /// <param name="now">Seconds since 1970.</param>
     /// <param name="balancers">How many balancers share the message's size limit.</param>
@@ -46,12 +46,13 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
             Update(ref _damage, inventory.Damage);
             Update(ref _mistakes, inventory.Mistakes);
             Update(ref _closed, inventory.Closed);
+            Update(ref _unresolved, inventory.Unresolved);
         }
 
         return state with
         {
             Binds = _binds, Certificates = _certificates, Paused = _paused, Damage = _damage, Mistakes = _mistakes,
-            Closed = _closed,
+            Closed = _closed, Unresolved = _unresolved,
         };
     }
 

@@ -68,6 +68,9 @@ public static unsafe partial class Isolation
         ProcessControl.ChangeRoot("/proc/self/fdinfo");
     }
 
+    /// <summary>Keeps the present root when another thread changes it. Returns false if the kernel refuses.</summary>
+    public static bool TryKeepRoot() => unshare(OwnRoot) == 0;
+
     /// <summary>Has the kernel kill this process when the thread that started it ends. A new user cancels it.</summary>
     public static void EndWithParent()
     {

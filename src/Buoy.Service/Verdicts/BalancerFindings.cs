@@ -19,7 +19,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
     public IEnumerable<Finding> Problems() =>
     [
         .. DeadProcesses(), .. MissingListeners(), .. MissingAddresses(), .. FailedStandbys(), .. Pauses(),
-        .. Mistakes(),
+        .. Mistakes(), .. UnresolvedNames(),
     ];
 
     /// <summary>
@@ -27,8 +27,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
     /// </summary>
     public string? Obstacle(string node, string resource)
     {
-        var all = o.Balancers.Where(b => b.Balancer.Resource == resource).ToList();
-        var there = all.Find(b => b.Node == node).Balancer;
+        var there = o.Balancers.FirstOrDefault(b => b.Balancer.Resource == resource && b.Node == node).Balancer;
         if (there is { Closed: [var closed, ..], Mistakes: [var place, ..] })
         {
             return $"{closed} rejects all its traffic there, because of an error at {place}";
@@ -39,8 +38,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
             return null;
         }
 
-        return StandbyError(there) ?? all.SelectMany(b => Missing(b.Balancer))
-            .Select(static b => $"{b.Place} binds {b.Address}, which is no floating IP").FirstOrDefault();
+        return StandbyError(there);
     }
 
     /// <summary>
@@ -95,9 +93,17 @@ internal sealed class BalancerFindings(ClusterOverview o)
         from b in o.Balancers
         from bind in Missing(b.Balancer)
         group b.Node by (b.Balancer.Resource, bind.Place, bind.Address) into nodes
-        select Warning(Reason.BindFails, $"{nodes.Key.Resource} would not start again on {And(nodes)}",
+        select Warning(Reason.BindFails, $"{nodes.Key.Resource} binds an address that gets no clients on {And(nodes)}",
             $"{nodes.Key.Place} binds {nodes.Key.Address}, which is neither a floating IP nor an address there.",
             "Correct or remove that bind line. Then: buoy apply");
+
+    private IEnumerable<Finding> UnresolvedNames() =>
+        from b in o.Balancers
+        where b.Balancer.Unresolved is [_, ..]
+        group b.Node by string.Join(", ", b.Balancer.Unresolved!) into nodes
+        select Warning(Reason.NameUnresolved, $"The balancer on {And(nodes)} cannot resolve {nodes.Key}",
+            "A server's name is looked up again until it has an address, and any other at the next reload.",
+            "Repair DNS, or remove the name from the configuration. Then: buoy apply");
 
     private IEnumerable<Finding> FailedStandbys() =>
         from b in o.Balancers

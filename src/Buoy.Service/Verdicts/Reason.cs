@@ -144,8 +144,11 @@ public enum Reason
     /// <summary>corosync.conf or the authkey would keep a node out of the cluster.</summary>
     RingConfiguration,
 
-    /// <summary>A <c>bind</c> line names an address that would fail at the next start.</summary>
+    /// <summary>A <c>bind</c> line names an address that is neither a floating IP nor the node's.</summary>
     BindFails,
+
+    /// <summary>The balancer has started without the address of a host name.</summary>
+    NameUnresolved,
 }
 
 /// <summary>

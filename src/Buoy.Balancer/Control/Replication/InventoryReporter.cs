@@ -46,9 +46,11 @@ internal sealed class InventoryReporter(ControlPlane plane)
             Damage = [.. Config.Certificates.Damage.Values.Distinct().Take(MaxNamed)],
             Mistakes = [.. Config.Mistakes.Take(MaxNamed)],
             Closed = [.. Config.ClosedProxies.Take(MaxNamed)],
+            Unresolved = [.. plane.LateNames.Missing.Take(MaxNamed)],
         };
         bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)
-            && _sent.Paused.SequenceEqual(present.Paused) && _sent.Damage.SequenceEqual(present.Damage);
+            && _sent.Paused.SequenceEqual(present.Paused) && _sent.Damage.SequenceEqual(present.Damage)
+            && _sent.Unresolved.SequenceEqual(present.Unresolved);
         if (isKnown)
         {
             return null;
@@ -66,7 +68,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
         from bind in Binds.Concat<ListenerConfig>(Config.UdpBinds)
             .Concat(Config.LogForwards.SelectMany(static f => f.Datagrams.Concat(f.Streams)))
         let address = AddressOf(bind)
-        where address is not null
+        where address is not null && !Language.VanishedNames.IsStandIn(address)
         let isWildcard = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)
         let mustBeLocal = !isWildcard && bind is { Interface: null, Namespace: null, EndPoint: not null }
         select new BoundAddress(address, $"{bind.Place}", mustBeLocal))
