@@ -177,9 +177,9 @@ internal sealed class BalancerLinks : IDisposable
             link.Frames.Send(entry);
         }
 
-        foreach (var held in ServerStateOverride.EntriesIn(_hub))
+        foreach (var held in HoldKeeper.FramesFor(_hub))
         {
-            link.Frames.Send(held with { Kind = FrameKind.Held });
+            link.Frames.Send(held);
         }
 
         // A starting process needs the roster to catch up. An adopted one must not lose its roles meanwhile.

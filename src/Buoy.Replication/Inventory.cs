@@ -24,6 +24,15 @@ public enum ExpiringPart : byte
     RevocationList,
 }
 
+/// <summary>A server's line in the configuration.</summary>
+/// <param name="Name">BACKEND/SERVER.</param>
+/// <param name="Digest">Changes with any word after the server's name.</param>
+/// <param name="KeepsState">
+/// Whether a state from the socket outlasts a reload. It does not if the line has <c>disabled</c>, or DNS decides which
+/// machine the server is.
+/// </param>
+public readonly record struct ServerLine(string Name, ulong Digest, bool KeepsState);
+
 /// <summary>What a balancer offers to clients. It reports that at the start, and after a change.</summary>
 /// <param name="Paused">The frontends that a runtime command keeps from accepting clients.</param>
 public sealed record Inventory(
@@ -44,6 +53,9 @@ public sealed record Inventory(
     /// <summary>The host names that it still lacks an address for, each with its server or its place.</summary>
     public IReadOnlyList<string> Unresolved { get; init; } = [];
 
+    /// <summary>Null if the balancer is of a release that does not report them.</summary>
+    public IReadOnlyList<ServerLine>? Servers { get; init; }
+
     /// <summary>The balancer's <see cref="TlsOffer"/>s, which only an apply reads.</summary>
     public byte[] Offers { get; init; } = [];
 
@@ -62,9 +74,11 @@ public sealed record Inventory(
             Mistakes = Optional(),
             Closed = Optional(),
             Unresolved = Optional(),
+            Servers = IsAtEnd() ? null : List(() => new ServerLine(r.ReadString(), r.ReadUInt64(), r.ReadBoolean())),
         };
 
-        List<string> Optional() => r.BaseStream.Position == body.Length ? [] : List(r.ReadString);
+        bool IsAtEnd() => r.BaseStream.Position == body.Length;
+        List<string> Optional() => IsAtEnd() ? [] : List(r.ReadString);
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
     }
 
@@ -102,6 +116,14 @@ public sealed record Inventory(
         {
             w.Write(texts.Count);
             texts.ToList().ForEach(w.Write);
+        }
+
+        w.Write(Servers?.Count ?? 0);
+        foreach (var line in Servers ?? [])
+        {
+            w.Write(line.Name);
+            w.Write(line.Digest);
+            w.Write(line.KeepsState);
         }
 
         return bytes.ToArray();

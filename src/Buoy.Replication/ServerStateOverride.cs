@@ -3,7 +3,7 @@ using System.Text;
 namespace Buoy.Replication;
 
 /// <summary>
-/// A state that <c>buoy server</c> has set. It is in the daemons' own journal, which no reload empties.
+/// The state of a server that was taken out. It is in the daemons' own journal, which no reload empties.
 /// </summary>
 /// <param name="Name">BACKEND/SERVER.</param>
 /// <param name="State">drain, maint, or ready for one that has been released.</param>
@@ -13,10 +13,14 @@ public sealed record ServerStateOverride(string Name, string State, long Stamp)
 
     public bool IsOut => State != Ready;
 
-    /// <summary>Returns whether a balancer's journal has a later command that made the server ready.</summary>
-    public bool IsReadyIn(Journal journal) => journal[Journal.KeyOf("server", Name, "state")] is { } entry
-        && entry.Stamp > Stamp && JournalCommand.IsTyped(entry.Body.Span)
-        && JournalCommand.Read(entry.Body).Words is [.., Ready];
+    /// <summary>
+    /// In a frame to a new process: the digests that the server's line had when it was taken out, with commas between
+    /// them. It is empty if they are not known.
+    /// </summary>
+    public string Lines { get; init; } = "";
+
+    /// <summary>Returns whether a line with this digest is another one than was taken out.</summary>
+    public bool IsEndedBy(ulong digest) => Lines.Length > 0 && !Lines.Split(',').Contains($"{digest:x}");
 
     public static IEnumerable<Frame> EntriesIn(ReplicaHub hub) =>
         hub[ReplicaHub.ClusterScope].Below(Journal.KeyOf(KeyPart));
@@ -28,5 +32,8 @@ public sealed record ServerStateOverride(string Name, string State, long Stamp)
         && frame.Key.StartsWith(Journal.KeyOf(KeyPart), StringComparison.Ordinal);
 
     public static ServerStateOverride Read(Frame frame) =>
-        new(frame.Key.Split(Journal.Separator)[1], Encoding.UTF8.GetString(frame.Body.Span), frame.Stamp);
+        new(frame.Key.Split(Journal.Separator)[1], Encoding.UTF8.GetString(frame.Body.Span), frame.Stamp)
+        {
+            Lines = frame.Until,
+        };
 }

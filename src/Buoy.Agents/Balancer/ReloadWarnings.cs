@@ -48,6 +48,7 @@ public static class ReloadWarnings
             select $"port {port.Port} {loss}", "more ports change");
     }
 
+    /// <param name="held">The servers that stay out, however they were taken out.</param>
     public static List<string> OfState(Journal journal, params IEnumerable<ServerStateOverride> held)
     {
         var lasting = held.Select(static s => $"set server {s.Name} state {s.State}");

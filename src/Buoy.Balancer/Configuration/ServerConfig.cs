@@ -18,6 +18,9 @@ public sealed record ServerConfig
     public required int Id { get; init; }
     public required string Name { get; init; }
 
+    /// <summary>A digest of the words after its name. Blanks, comments and default-server do not count.</summary>
+    public ulong LineDigest { get; init; }
+
     /// <summary>The only family of addresses that its name may have, or null for any.</summary>
     public System.Net.Sockets.AddressFamily? Family { get; init; }
 

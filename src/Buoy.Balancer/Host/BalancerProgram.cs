@@ -173,6 +173,11 @@ public static class BalancerProgram
         }
 
         messages.Write([.. line.Ignored, .. loaded.Diagnostics]);
+        if (IsRunByCluster)
+        {
+            config = config with { SavedServers = ServerStateFile.YieldToLines(config) };
+        }
+
         var addresses = tolerance.Resolve(config, () => line.Check ? null : ClusterSocket.AskForServers());
         config = config with { UnresolvedServers = addresses.Unresolved };
         messages.Write(line.IgnoreUnresolved

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Hashing;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Servers;
@@ -44,7 +45,8 @@ internal static class ServerParser
             }
             else
             {
-                proxy!.Servers.Add(Line(context, proxy, settings.DefaultServer));
+                ulong digest = XxHash3.HashToUInt64(ByteText.Bytes(string.Join('\n', context.Words.Skip(2))));
+                proxy!.Servers.Add(Line(context, proxy, settings.DefaultServer with { LineDigest = digest }));
             }
         }
         catch (ConfigurationException e)

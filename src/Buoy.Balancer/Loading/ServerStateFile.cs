@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Linux.Files;
 
@@ -79,6 +80,25 @@ internal static class ServerStateFile
     }
 
     /// <summary>
+    /// Returns the saved states with the ports and addresses of the servers' lines. A state file does not say whether
+    /// its values came from a command or from an earlier line, and in a cluster it must not undo a commit.
+    /// </summary>
+    public static Dictionary<(string, string), SavedServer> YieldToLines(BalancerConfig config)
+    {
+        var saved = config.SavedServers.ToDictionary();
+        foreach (var line in config.Servers.Where(static s => !s.Host.StartsWith('_')))
+        {
+            var key = (config.Proxies[line.Proxy].Name, line.Name);
+            if (saved.TryGetValue(key, out var state))
+            {
+                saved[key] = YieldTo(line, state);
+            }
+        }
+
+        return saved;
+    }
+
+    /// <summary>
     /// Parses one line of a state file. Returns null if it does not describe a server or is malformed.
     /// </summary>
     public static SavedServer? Parse(string line)
@@ -121,6 +141,31 @@ internal static class ServerStateFile
             CheckState = At(13), AgentState = At(14), Fqdn = c[17] == "-" ? null : c[17], Port = At(18),
             Service = c.ElementAtOrDefault(19), CheckPort = At(21),
             CheckAddress = AddressAt(22), AgentAddress = AddressAt(23), AgentPort = At(24),
+        };
+    }
+
+    private static SavedServer YieldTo(ServerConfig line, SavedServer saved)
+    {
+        bool hasSameHost = line.IsName
+            ? line.Host.Equals(saved.Fqdn, StringComparison.OrdinalIgnoreCase) : Equals(line.Address, saved.Address);
+        bool hasSameCheck = saved.CheckPort == (line.CheckPort ?? 0) && Equals(saved.CheckAddress, line.CheckAddress);
+        bool isSameTarget = hasSameHost && hasSameCheck && saved.Port == line.Port;
+        var kept = saved with
+        {
+            Port = line.Port, CheckPort = 0, CheckAddress = null, AgentPort = 0, AgentAddress = null,
+            Address = hasSameHost ? saved.Address : null,
+        };
+        bool isInMaintenance = ((AdminFlags)saved.Admin).HasFlag(AdminFlags.ForcedMaintenance);
+        if (isSameTarget || !line.Check || isInMaintenance)
+        {
+            return kept;
+        }
+
+        // The checks that failed were those of another address or port.
+        return kept with
+        {
+            State = (int)OperationalState.Running, CheckHealth = line.Rise,
+            CheckStatus = (int)CheckStatus.Initializing, CheckResult = (int)CheckResult.Unknown,
         };
     }
 

@@ -27,6 +27,18 @@ internal sealed class InventoryReporter(ControlPlane plane)
         let hasBackend = proxy.Servers.Count > 0 || proxy.DefaultBackend is not null || proxy.Rules?.Backends is [_, ..]
         select new PortSettings(bind.EndPoint!.Port, bind.Tls is not null, bind.AcceptProxy, hasBackend)).Distinct());
 
+    public static List<ServerLine> LinesOf(BalancerConfig config) =>
+    [
+        .. from server in config.Servers
+           where !server.Unseen
+           group server by (server.Proxy, server.Host, server.Port) into same
+           let sharesName = same.Skip(1).Any()
+           from server in same
+           let isDnsSlot = server is { IsName: true, Resolvers: not null } && (sharesName || server.Host is ['_', ..])
+           select new ServerLine(
+               $"{config.Proxies[server.Proxy].Name}/{server.Name}", server.LineDigest, !server.Disabled && !isDnsSlot),
+    ];
+
     /// <summary>Called when a new daemon has connected, which needs the whole inventory again.</summary>
     public void Restart() => _sent = null;
 
@@ -46,6 +58,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
             Damage = [.. Config.Certificates.Damage.Values.Distinct().Take(MaxNamed)],
             Mistakes = [.. Config.Mistakes.Take(MaxNamed)],
             Closed = [.. Config.ClosedProxies.Take(MaxNamed)],
+            Servers = _sent?.Servers ?? LinesOf(Config),
             Unresolved = [.. plane.LateNames.Missing.Take(MaxNamed)],
         };
         bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)

@@ -4,36 +4,69 @@ using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Sharing;
 
-/// <summary>Keeps the servers that are taken out in the cluster's journal, which no reload empties.</summary>
-internal sealed class HeldServers(ApplyServices services, Func<List<BalancerSetup>> setups)
+/// <summary>Runs the <see cref="HoldKeeper"/> in the daemon, and stores the states of <c>buoy server</c>.</summary>
+internal sealed class HeldServers
 {
-    /// <summary>The state of each such server, by BACKEND/SERVER.</summary>
+    /// <summary>A script's commands come in bursts, and each pass reads all servers' lines.</summary>
+    private const int GatherMs = 20;
+
+    private readonly ApplyServices _services;
+    private readonly Func<List<BalancerSetup>> _setups;
+    private readonly HoldKeeper _keeper;
+    private bool _isDue;
+
+    public HeldServers(ApplyServices services, Func<List<BalancerSetup>> setups)
+    {
+        _services = services;
+        _setups = setups;
+        _keeper = new HoldKeeper(services.Hub);
+        services.Hub.Received += (_, frame) => services.Worker.Contain(() => OnReceived(frame));
+    }
+
+    /// <summary>The state of each server that is taken out, by BACKEND/SERVER.</summary>
     public Dictionary<string, string> States =>
-        ServerStateOverride.OutIn(services.Hub).ToDictionary(static s => s.Name, static s => s.State);
+        ServerStateOverride.OutIn(_services.Hub).ToDictionary(static s => s.Name, static s => s.State);
 
     /// <summary>Calls back when the other nodes have it.</summary>
     public void Hold(string[] servers, string state, Action done)
     {
         foreach (string server in servers)
         {
-            services.Journal.Put(Encoding.UTF8.GetBytes(state), ServerStateOverride.KeyPart, server);
+            _services.Journal.Put(Encoding.UTF8.GetBytes(state), ServerStateOverride.KeyPart, server);
         }
 
-        services.Hub.Confirm(done);
+        _services.Hub.Confirm(done);
     }
 
-    /// <summary>
-    /// Called once a second, and before each commit. A server that the socket or the console has made ready must not
-    /// lose its clients at the next reload.
-    /// </summary>
+    /// <summary>Called once a second, and before each commit, whose reload forgets the commands.</summary>
     public void Follow()
     {
-        var hub = services.Hub;
-        var ended = ServerStateOverride.OutIn(hub).Where(held => setups().Exists(s => held.IsReadyIn(hub[s.Name])))
-            .Select(static held => held.Name).ToArray();
-        if (ended.Length > 0)
+        var setups = _setups();
+        var lines = setups.ToDictionary(
+            static s => s.Name, s => _services.Context.Processes.GetValueOrDefault(s.Name)?.Inventory?.Servers);
+        _keeper.Follow(lines, setups.Exists(_services.IsStarted), setups.Exists(s => AwaitsVerdict(s.Name)));
+    }
+
+    private bool AwaitsVerdict(string balancer)
+    {
+        long applied = _services.AppliedStamp(balancer);
+        return _services.Applied(balancer) is not null && !_services.Journal
+            .ReadAll(SharingJson.Default.ApplyVerdict, ClusterJournal.Verdict, balancer)
+            .Exists(verdict => verdict.Applied == applied);
+    }
+
+    private void OnReceived(Frame frame)
+    {
+        if (!_keeper.Note(frame) || _isDue)
         {
-            Hold(ended, ServerStateOverride.Ready, static () => { });
+            return;
         }
+
+        _isDue = true;
+        _services.Loop.Schedule(GatherMs, () =>
+        {
+            _isDue = false;
+            _services.Worker.Contain(Follow);
+        });
     }
 }
