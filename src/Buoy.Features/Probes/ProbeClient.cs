@@ -15,11 +15,14 @@ public static class ProbeClient
     private const string NoConnection = "no connection";
 
     /// <summary>Returns the first result that passes, or else the last. It never throws.</summary>
-    /// <param name="requests">The number of requests to send at once.</param>
+    /// <param name="requests">The number of tries. Those that have not begun when one passes are dropped.</param>
     /// <param name="connected">Receives the local address of each connection, on another thread.</param>
-    internal static async Task<ProbeResult> Send(Probe probe, int requests, Action<IPAddress> connected)
+    internal static async Task<ProbeResult> Send(
+        Probe probe, int requests, Action<IPAddress> connected, ProbeGate? gate = null)
     {
-        var results = Enumerable.Range(0, requests).Select(_ => SendOnOwnThread(probe, connected)).ToList();
+        gate ??= new();
+        ProbeResult? success = null;
+        var results = Enumerable.Range(0, requests).Select(number => gate.Run(isSpare: number > 0, Try)).ToList();
         await foreach (var done in Task.WhenEach(results))
         {
             if (await done is { Passed: true } passed)
@@ -29,6 +32,17 @@ public static class ProbeClient
         }
 
         return await results[^1];
+
+        async Task<ProbeResult> Try()
+        {
+            var result = Volatile.Read(ref success) ?? await SendOnOwnThread(probe, connected);
+            if (result.Passed)
+            {
+                Volatile.Write(ref success, result);
+            }
+
+            return result;
+        }
     }
 
     /// <summary>

@@ -30,6 +30,7 @@ internal sealed class ProbeHost(
     private readonly Dictionary<Probe, ProbeWatch> _watches = [];
     private readonly HashSet<string> _ownSources = [];
     private readonly List<Probe> _trials = [];
+    private readonly ProbeGate _gate = new();
     private readonly Lock _posting = new();
     private EventLoop.LoopTimer? _timer;
     private CibVersion? _version;
@@ -206,7 +207,7 @@ internal sealed class ProbeHost(
         long seconds = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var watch = _watches.GetValueOrDefault(probe);
         watch?.OnBegin();
-        var result = await ProbeClient.Send(probe, requests, source => Post(() => AddSource(source)));
+        var result = await ProbeClient.Send(probe, requests, source => Post(() => AddSource(source)), _gate);
         Post(() =>
         {
             var before = watch?.Report;

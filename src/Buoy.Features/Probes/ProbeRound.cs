@@ -64,7 +64,9 @@ internal static class ProbeRound
 
     private static IEnumerable<ProbeOutcome> Ask(ControlConnection shared, MemberReport node, ProbeRequest request)
     {
-        int seconds = request.Probes.Max(static probe => probe.Timeout) + SpareSeconds;
+        // The node's regular run of each probe may be ahead of these requests.
+        int requests = request.Probes.Count * (request.Requests + 1);
+        int seconds = ProbeGate.SecondsFor(requests, request.Probes.Max(static probe => probe.Timeout)) + SpareSeconds;
         using var daemon = shared.Another(TimeSpan.FromSeconds(seconds + SpareSeconds));
         List<ProbeResult> results;
         try
