@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using System.Net;
+using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Daily;
 using Buoy.Service;
@@ -20,6 +21,9 @@ internal static class ProbeCommand
     /// </summary>
     private const int JoinSeconds = 3;
 
+    /// <summary>A new balancer sends clients to a broken server until its first check, within 2 s.</summary>
+    private const int TriesOfNewSite = 4;
+
     /// <summary>
     /// The first segments of the paths that a Kubernetes API server offers to every authenticated user.
     /// </summary>
@@ -30,6 +34,38 @@ internal static class ProbeCommand
     {
         ListCommand(), AddCommand(), RemoveCommand(),
     };
+
+    /// <summary>
+    /// Adds a probe for <c>buoy init</c>, unless the cluster has one for that URL and address. Returns why it was not
+    /// added, or null.
+    /// </summary>
+    public static string? AddUnlessKnown(Probe probe)
+    {
+        for (int tries = 1; ; tries++)
+        {
+            using var task = new DailyTask();
+            try
+            {
+                probe = ProbeSettings.Validate(probe);
+                task.AwaitIdle();
+                if (!task.ReadOverview().Probes.All.Any(p => (p.Url, p.Address) == (probe.Url, probe.Address)))
+                {
+                    Add(task, probe);
+                }
+
+                return null;
+            }
+            catch (Exception e) when (e is CibException or IOException or FormatException)
+            {
+                if (tries == TriesOfNewSite)
+                {
+                    return e.Message.Split('\n')[0];
+                }
+            }
+
+            Thread.Sleep(1000);
+        }
+    }
 
     private static Command ListCommand()
     {
@@ -69,6 +105,7 @@ internal static class ProbeCommand
                 Status = p.GetValue(status), Text = p.GetValue(text), Ca = FullPath(p.GetValue(ca)),
                 Cert = FullPath(p.GetValue(cert)), IsInsecure = p.GetValue(insecure), IsLocal = p.GetValue(local),
             }));
+            task.Finish(settles: false);
         }));
         return command;
 
@@ -158,7 +195,6 @@ internal static class ProbeCommand
 
         // Run the probe once more, so that the status has its first results.
         _ = ProbeRound.Run(task.Daemon, o, [probe], requests: 1);
-        task.Finish(settles: false);
     }
 
     private static List<ProbeOutcome> Try(DailyTask task, ClusterOverview o, Probe probe)

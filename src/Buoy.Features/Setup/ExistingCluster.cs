@@ -150,9 +150,6 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         return null;
     }
 
-    public bool HasProperty(string name) =>
-        facts is not null && ClusterProperties.Value(facts.Cib.Root, name) is not null;
-
     public bool Has(string resource) => _resources.Any(r => r.Id == resource);
 
     /// <summary>Whether a floating IP is already configured, but does not have the given parameter.</summary>

@@ -390,7 +390,8 @@ internal static class InitCommand
             Console.WriteLine(Check.ServerSegments.Route($"{AddressOf(front)}", $"{AddressOf(gateway)}"));
         }
 
-        site?.Report(existing.FloatingIpCount > 1 ? $"{AddressOf(wanted[0])}" : null);
+        site?.Report();
+        site?.AddProbe($"{AddressOf(wanted[0])}", isRouted, namesAddress: existing.FloatingIpCount > 1);
         if (!alone && existing.OtherMembers is [_, ..] others)
         {
             Console.WriteLine($"{string.Join(" and ", others)} joined already; buoy invite adds a further node");

@@ -1,12 +1,13 @@
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Loading;
+using Buoy.Control;
 using Buoy.Features.Apply;
 using Buoy.Features.Invocation;
+using Buoy.Features.Probes;
 using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;
 using Buoy.Replication;
-using Buoy.Shell;
 
 namespace Buoy.Features.Setup;
 
@@ -14,9 +15,6 @@ namespace Buoy.Features.Setup;
 /// <param name="Pem">The certificate and its key, or null if the user gave none.</param>
 internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IReadOnlyList<SiteServer> Servers)
 {
-    /// <summary>The cluster property that makes an apply ask before it changes what clients get.</summary>
-    private const string Confirm = "apply-confirm";
-
     private byte[] Config => Encoding.UTF8.GetBytes(Site.HaproxyCfg());
 
     /// <summary>Throws <see cref="FormatException"/> with a message for the user, or what reading throws.</summary>
@@ -58,7 +56,7 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
         InitCommand.WriteMissing(NodeFiles.Balancer, () => Config, NodeFiles.Private, NodeFiles.BalancerGroup);
     }
 
-    /// <summary>Has the running cluster load the site, and makes later applies ask. Returns false on failure.</summary>
+    /// <summary>Has the running cluster load the site. Returns false on failure.</summary>
     /// <param name="needsApply">Whether a balancer or another node may still have the previous files.</param>
     public static bool Activate(bool needsApply)
     {
@@ -70,26 +68,11 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
             return false;
         }
 
-        // An operator who has turned the property off keeps that choice.
-        if (ExistingCluster.Find().HasProperty(Confirm))
-        {
-            return true;
-        }
-
-        var services = new ShellServices { IsTerminal = static () => false };
-        using var line = new StringReader($"property {Confirm}=true\n");
-        if (Crm.Run(["configure"], line, Console.Out, Console.Error, services) != 0)
-        {
-            return false;
-        }
-
-        Console.WriteLine($"set {Confirm}=true: buoy apply asks before a change that clients would notice");
         return true;
     }
 
-    /// <summary>Prints what does not work yet, and the command for a probe.</summary>
-    /// <param name="address">The floating IP, if the probe must name it because there are several.</param>
-    public void Report(string? address)
+    /// <summary>Prints what does not work yet.</summary>
+    public void Report()
     {
         foreach (var server in Servers.Where(static s => s.Failure is not null))
         {
@@ -105,22 +88,47 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
         if (Site.Contact is not null)
         {
             Console.WriteLine($"Let's Encrypt must reach port 80 of the floating IP as {string.Join(", ", Site.Names)}."
-                + "\nUntil it has issued the certificate, browsers warn and a probe fails; buoy status says why.");
+                + "\nUntil it has issued the certificate, browsers warn; buoy status says why.");
         }
-
-        var texts = Servers.Where(static s => s.Failure is null).Select(static s => s.Text).Distinct().ToList();
-        string? text = texts is [var common] ? common : null;
-        string advice = text is null ? ", with words that only your page has" : "";
-        Console.WriteLine($"Once all nodes have joined, add a probe{advice}. An apply that breaks it goes back:\n\n"
-            + $"  {ProbeCommand(text ?? "WORDS", address)}\n");
     }
 
-    private string ProbeCommand(string text, string? address)
+    /// <summary>Adds the site's probe if it passes now, and otherwise prints the command for later.</summary>
+    /// <param name="namesAddress">Whether a command must name the floating IP, because there are several.</param>
+    public void AddProbe(string address, bool isRouted, bool namesAddress)
     {
-        string url = $"{(Site.HasTls ? "https" : "http")}://{Site.Names[0]}/";
+        var probe = ProbeFor(address, isRouted);
+        bool hasServer = Servers.Any(static s => s.Failure is null);
+        if ((hasServer ? ProbeCommand.AddUnlessKnown(probe) : "no server responds") is { } failure)
+        {
+            Console.WriteLine($"The site has no probe yet: {failure}\nOnce it is served, add one. An apply that breaks "
+                + $"it goes back:\n\n  {CommandFor(probe, namesAddress)}\n");
+        }
+    }
+
+    /// <summary>
+    /// The probe verifies no certificate. ACME may not have issued it yet, and a node that joins later may not trust
+    /// its authority. An apply and the status look at certificates anyway.
+    /// </summary>
+    /// <param name="isRouted">Whether the floating IP is announced by BGP, so that only its node can reach it.</param>
+    internal Probe ProbeFor(string address, bool isRouted)
+    {
+        var serving = Servers.Where(static s => s.Failure is null).ToList();
+        return new($"{(Site.HasTls ? "https" : "http")}://{Site.Names[0]}/", address)
+        {
+            Text = serving.Select(static s => s.Text).Distinct().ToList() is [var text] ? text : null,
+            Status = serving.Select(static s => s.Status).Distinct().ToList() is [>= 400 and var code] ? code : null,
+            IsInsecure = Site.HasTls,
+            IsLocal = isRouted,
+        };
+    }
+
+    private string CommandFor(Probe probe, bool namesAddress)
+    {
+        string text = ShellWord.Quote(probe.Text ?? "WORDS");
         string insecure = IsSelfSigned ? " --insecure" : "";
-        string target = address is null ? "" : $" --address {address}";
-        return $"buoy probe add {url} --text {ShellWord.Quote(text)}{insecure}{target}";
+        string local = probe.IsLocal ? " --local" : "";
+        string target = namesAddress ? $" --address {probe.Address}" : "";
+        return $"buoy probe add {probe.Url} --text {text}{insecure}{local}{target}";
     }
 
     private static string KeptName(int number) =>

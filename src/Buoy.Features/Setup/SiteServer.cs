@@ -11,6 +11,9 @@ internal sealed partial record SiteServer(IPEndPoint Address, string? Failure, s
 {
     private const int TimeoutSeconds = WebSite.CheckSeconds, MaxPageBytes = 64 << 10, MaxTextLength = 60;
 
+    /// <summary>The status of a response that is no success, such as that of a site behind a login.</summary>
+    public int? Status { get; init; }
+
     /// <summary>Asks all servers at once.</summary>
     public static SiteServer[] AskAll(WebSite site)
     {
@@ -48,7 +51,7 @@ internal sealed partial record SiteServer(IPEndPoint Address, string? Failure, s
             // The title of a redirect or an error page says nothing about the site.
             if (!response.IsSuccessStatusCode)
             {
-                return new(server, null, null);
+                return new(server, null, null) { Status = status };
             }
 
             return new(server, null, TextOf(await ReadStart(response.Content, limit.Token)));
