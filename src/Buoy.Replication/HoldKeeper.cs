@@ -21,7 +21,7 @@ public sealed class HoldKeeper(ReplicaHub hub)
     /// <summary>Commands wait while a balancer has not reported its lines, which may be for ever.</summary>
     private const int MaxWaiting = 10_000;
 
-    private readonly Dictionary<(string Balancer, string Server), (Frame Entry, string State)> _waiting = [];
+    private readonly Dictionary<(string Balancer, string Server), Command> _waiting = [];
 
     private Journal Stored => hub[ReplicaHub.ClusterScope];
 
@@ -46,9 +46,11 @@ public sealed class HoldKeeper(ReplicaHub hub)
             return false;
         }
 
-        if (_waiting.Count < MaxWaiting || _waiting.ContainsKey((frame.Scope, name)))
+        var earlier = _waiting.GetValueOrDefault((frame.Scope, name));
+        if (earlier is not null || _waiting.Count < MaxWaiting)
         {
-            _waiting[(frame.Scope, name)] = (frame, state);
+            bool followsOther = earlier is not null && (earlier.FollowsOther || earlier.State != state);
+            _waiting[(frame.Scope, name)] = new(state, frame.Stamp, frame.IsLocal, followsOther);
         }
 
         return true;
@@ -66,11 +68,11 @@ public sealed class HoldKeeper(ReplicaHub hub)
 
         var lines = balancers.SelectMany(static b => b.Value ?? []).ToLookup(static line => line.Name);
         bool judgesLines = isActive && balancers.Values.All(static known => known is not null);
-        foreach (var ((balancer, name), (entry, state)) in _waiting.ToList())
+        foreach (var ((balancer, name), command) in _waiting.ToList())
         {
-            if (state == ServerStateOverride.Ready)
+            if (command.State == ServerStateOverride.Ready)
             {
-                Release(name, entry.Stamp);
+                Release(name, command.Stamp);
             }
             else if (balancers.GetValueOrDefault(balancer) is null)
             {
@@ -79,7 +81,7 @@ public sealed class HoldKeeper(ReplicaHub hub)
             else if (lines[name].ToList() is [{ KeepsState: true }])
             {
                 // A stored state counts for every balancer, so it is not made for a name that several have.
-                Hold(name, state, entry, judgesLines ? DigestsOf(lines[name]) : null);
+                Hold(name, command, judgesLines ? DigestsOf(lines[name]) : null);
             }
 
             _waiting.Remove((balancer, name));
@@ -107,16 +109,25 @@ public sealed class HoldKeeper(ReplicaHub hub)
     /// <summary>
     /// The entry has the command's stamp. So all nodes make the same one, and a command that arrives late loses.
     /// </summary>
-    private void Hold(string name, string state, Frame command, string? digests)
+    private void Hold(string name, Command command, string? digests)
     {
         // Scripts repeat their commands, and each new entry is written to the disk.
-        if (Stored[KeyOf(name)] is { } entry && ServerStateOverride.Read(entry) is var held && held.State == state
-            && (digests is null || (RecordedLines(Stored, held) ?? digests) == digests))
+        if (command.FollowsOther || !IsStored(name, command, digests))
         {
-            return;
+            Put(KeyOf(name), command.Stamp, command.State, command.IsLocal);
+        }
+    }
+
+    private bool IsStored(string name, Command command, string? digests)
+    {
+        if (Stored[KeyOf(name)] is not { } entry || (entry.IsLocal && !command.IsLocal))
+        {
+            return false;
         }
 
-        Put(KeyOf(name), command.Stamp, state, command.IsLocal);
+        var held = ServerStateOverride.Read(entry);
+        bool hasSameLine = digests is null || (RecordedLines(Stored, held) ?? digests) == digests;
+        return held.State == command.State && hasSameLine;
     }
 
     private void Release(string name, long stamp)
@@ -145,4 +156,7 @@ public sealed class HoldKeeper(ReplicaHub hub)
 
     private void Put(string key, long stamp, string text, bool isLocal) =>
         hub.Publish(new Frame(FrameKind.Entry, key, stamp, Encoding.UTF8.GetBytes(text)) { IsLocal = isLocal });
+
+    /// <param name="FollowsOther">Whether it has replaced another state, which other nodes may have stored.</param>
+    private sealed record Command(string State, long Stamp, bool IsLocal, bool FollowsOther);
 }

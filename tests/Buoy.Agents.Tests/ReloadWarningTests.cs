@@ -28,5 +28,7 @@ public sealed class ReloadWarningTests
         Add("cert site.pem first", 1, "_cert site.pem SECRET");
         Assert.EndsWith(": set server w/b state drain; the changes of site.pem",
             Assert.Single(ReloadWarnings.OfState(journal)));
+        Assert.EndsWith("too: the changes of site.pem",
+            Assert.Single(ReloadWarnings.OfState(journal, new ServerStateOverride("w/b", "drain", 1))));
     }
 }

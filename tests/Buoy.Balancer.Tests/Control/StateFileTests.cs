@@ -114,6 +114,21 @@ public sealed class StateFileTests
         Assert.Equal(["127.0.0.9", "127.0.0.5", "127.0.0.9"], found.Addresses.Select(a => a!.ToString()));
     }
 
+    [Theory]
+    [InlineData("127.0.0.1:8080 check port 81", 8080, 0)]
+    [InlineData("127.0.0.1:8443 check port 81", 8443, 2)]
+    [InlineData("127.0.0.2:8080 check port 81", 8080, 2)]
+    [InlineData("127.0.0.1:8080 check", 8080, 2)]
+    public void State_InACluster_YieldsToTheLine(string line, int port, int state)
+    {
+        using var folder = new Scratch();
+        File.WriteAllText(folder["states"], "1\n2 b 1 s 127.0.0.1 0 0 7 1 2 8 2 0 6 0 0 0 - 8080 - 0 81 - - 0\n");
+        File.WriteAllText(folder["cfg"], $"global\n server-state-file {folder["states"]}\n"
+            + $"backend b\n load-server-state-from-file global\n server s {line}\n");
+        var saved = ServerStateFile.YieldToLines(ConfigurationLoader.Load([folder["cfg"]]).Config!)[("b", "s")];
+        Assert.Equal((port, 0, state, 7), (saved.Port, saved.CheckPort, saved.State, saved.UserWeight));
+    }
+
     /// <summary>HAProxy leaves these down for ever.</summary>
     [Fact]
     [Long(Tier.Compare)]

@@ -50,8 +50,12 @@ class Comparison:
 
     def reload(self, with_state=False):
         """The other nodes keep the state files of their own last reloads."""
-        for node in (self.pair.active, self.single):
-            node.write(STATE, saved := node.ask("show servers state") + "\n" if with_state else "1\n")
+        active = self.pair.active
+        active.write(STATE, active.ask("show servers state") + "\n" if with_state else "1\n")
+        # In a cluster the port of a line beats the state file, and a server stays out without one (differences.md).
+        state = self.single.ask("show servers state") + "\n" if self.process else "1\n"
+        saved = re.sub(r"(?m)^((?:\S+ ){3}s([123]) (?:\S+ ){14})\d+", r"\g<1>700\2", state) if with_state else "1\n"
+        self.single.write(STATE, saved)
         if self.process:
             self.single.shell("kill -KILL $(cat /run/pid)")
             self.process.wait()
@@ -61,6 +65,8 @@ class Comparison:
         # HAProxy forgets that a "disabled" server was enabled and then went down. Buoy must not (differences.md).
         if with_state and re.search(r" s3 \S+ 0 (4|12) ", saved):
             self.single.ask("set server b/s3 health down")
+        for name, admin in [] if with_state else re.findall(r" (s[12]) \S+ \d+ (1|8) ", state):
+            self.single.ask(f"set server b/{name} state {'maint' if admin == '1' else 'drain'}")
         before = {node: node.balancer() for node in self.pair.balancers()}
         self.pair.active.buoy("reload")
         # A new PID alone proves nothing: a node that has just returned may be replacing its balancer anyway.

@@ -90,9 +90,10 @@ def test_all_active(start):
     for node in nodes * 50:
         get(8080, "/count", node.address)
     until("the counts add up", lambda: all("http_req_cnt=100" in n.ask("show table f") for n in nodes))
-    nodes[1].ask("disable server b/s1")
+    nodes[1].ask("disable server b/s1; set weight b/s1 7")
     nodes[0].buoy("reload")
-    until("all forget it", lambda: all(status(n, "b,s1") == "UP" for n in nodes))
+    until("all forget the weight", lambda: not any(n.ask("get weight b/s1").startswith("7") for n in nodes))
+    until("all keep it out", lambda: all(status(n, "b,s1") == "MAINT" for n in nodes))
 
 
 def test_difference_is_shown(start):

@@ -36,7 +36,7 @@ def test_server_stays_out():
     second.shell("buoy server maint web/a --only")
     await_states(site, "MAINT", "no check")
     second.shell("buoy server drain web/a --force")
-    for change in f"sed -i 's/server a .*/& weight 2/' {HAPROXY_CFG}; buoy apply", "buoy reload", "buoy move lb2":
+    for change in f"sed -i 's/server b .*/& weight 2/' {HAPROXY_CFG}; buoy apply", "buoy reload", "buoy move lb2":
         assert "forgets" not in first.shell(change)
         assert states(first)[0] == "DRAIN"
         await_states(site, "DRAIN", "DRAIN")
@@ -56,8 +56,18 @@ def test_server_stays_out():
     first.shell("buoy server ready web/a && buoy reload")
     second.power_on()
     await_states(site, "no check", "no check")
-    first.shell(f"buoy server maint b && sed -i '/server b/d' {HAPROXY_CFG} && buoy apply && buoy server ready b")
-    assert "Taken out" not in second.shell("buoy status --wait")
+    first.shell(f"buoy server maint b && sed -i '/server b/d' {HAPROXY_CFG} && buoy apply --yes")
+    require(5, lambda: "Taken out" not in second.shell("buoy status --wait"), "the state has gone with the line")
+
+
+def test_state_from_the_socket_lasts_until_the_line_changes():
+    site = Site(more=SERVERS)
+    first, second = site.nodes
+    runtime(second, "set server web/a state drain")
+    assert "forgets" not in first.shell(f"echo '# a comment' >>{HAPROXY_CFG}; buoy apply")
+    await_states(site, "DRAIN", "no check")
+    first.shell(f"sed -i 's/server a .*/& weight 2/' {HAPROXY_CFG}; buoy apply")
+    await_states(site, "no check", "no check")
 
 
 @pytest.mark.parametrize("reload", [f"echo 'backend b{{}}' >> {HAPROXY_CFG}; buoy apply", "buoy reload"],

@@ -30,7 +30,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
     public static List<ServerLine> LinesOf(BalancerConfig config) =>
     [
         .. from server in config.Servers
-           where !server.Unseen
+           where server is { Unseen: false, Dynamic: false }
            group server by (server.Proxy, server.Host, server.Port) into same
            let sharesName = same.Skip(1).Any()
            from server in same

@@ -57,7 +57,10 @@ internal sealed class HeldServers
 
     private void OnReceived(Frame frame)
     {
-        if (!_keeper.Note(frame) || _isDue)
+        bool isVerdict = frame.Scope == ReplicaHub.ClusterScope
+            && frame.Key.StartsWith(Journal.KeyOf(ClusterJournal.Verdict), StringComparison.Ordinal);
+        bool hasWork = _keeper.Note(frame) || isVerdict;
+        if (!hasWork || _isDue)
         {
             return;
         }
