@@ -85,6 +85,15 @@ public sealed class VerdictTests
     }
 
     [Fact]
+    public void Name_ThatDoesNotResolve_IsAWarning()
+    {
+        var lacking = Healthy with { Unresolved = ["old.test (server web/old)"] };
+        var problem = Assert.Single(Judge(Plain(), With(lacking, lacking)).Problems);
+        Assert.Equal((Reason.NameUnresolved, Health.Warning), (problem.Reason, problem.Health));
+        Assert.EndsWith("cannot resolve old.test (server web/old)", problem.Title, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void DamagedPemFile_IsNamedOnce()
     {
         var damaged = Healthy with { Damage = ["'/a.pem' is damaged at line 7"] };

@@ -21,9 +21,6 @@ internal sealed class LateNames(ControlPlane plane) : IDisposable
     /// <summary>Each waiting server, with the address that it has kept from the previous process.</summary>
     private readonly Dictionary<ServerRuntime, IPAddress?> _waiting = [];
 
-    /// <summary>The C library's lookup if it is null.</summary>
-    public Func<string, IReadOnlyList<IPAddress>>? Lookup { get; set; }
-
     /// <summary>
     /// Describes each name that is still missing, unless its <c>init-addr</c> expects that. Control thread only.
     /// </summary>
@@ -46,6 +43,7 @@ internal sealed class LateNames(ControlPlane plane) : IDisposable
             _waiting[server] = server.Address;
         }
 
+        Post(LogMissing);
         var servers = _waiting.Keys.Where(static s => s.Config.Resolvers is null && s.Service is null).ToList();
         if (servers.Count == 0)
         {
@@ -78,6 +76,18 @@ internal sealed class LateNames(ControlPlane plane) : IDisposable
         && Equals(server.Address, _waiting[server])
         && server.Resolution is not { Status: Resolvers.ResolutionStatus.Valid };
 
+    /// <summary>The start has printed this too, but before the log targets were open.</summary>
+    private void LogMissing()
+    {
+        const int Warning = 4;
+        foreach (var (server, kept) in _waiting)
+        {
+            string state = kept is null ? "is DOWN" : $"keeps the address {kept}";
+            plane.Report(server.Backend.Config.Index, Warning,
+                $"Server {server.FullName} {state}, because its name '{server.Config.Host}' does not resolve.");
+        }
+    }
+
     private void Run(List<ServerRuntime> servers)
     {
         int pauseMs = FirstPauseMs;
@@ -86,7 +96,7 @@ internal sealed class LateNames(ControlPlane plane) : IDisposable
             pauseMs = Math.Min(2 * pauseMs, MaxPauseMs);
             try
             {
-                var found = InitialAddresses.LookUpAll(servers.Select(static s => s.Config.Host), Lookup);
+                var found = InitialAddresses.LookUpAll(servers.Select(static s => s.Config.Host));
                 var resolved = servers.Select(s => (s, InitialAddresses.Preferred(found[s.Config.Host], s.Config)))
                     .Where(static pair => pair.Item2 is not null).ToDictionary();
                 if (servers.RemoveAll(resolved.ContainsKey) > 0)

@@ -50,11 +50,28 @@ internal static class StartCheck
             }
         }
 
+        // A start binds these without having their addresses, so only this check finds a mistyped one.
+        foreach (var bind in OtherListeners(config).Where(static b => b.EndPoint is not null))
+        {
+            if (BindError(bind, mayLack, ignoresUse: true) is { } error)
+            {
+                yield return $"Binding [{bind.Place}]: cannot bind socket ({error}) for [{bind.EndPoint}]";
+            }
+        }
+
         if (config.Global.Chroot is { } root && IsMissing(root))
         {
             yield return $"[haproxy.main()] Cannot chroot({root}): No such file or directory";
         }
     }
+
+    /// <summary>The listeners of UDP, log-forward and peers sections, and of the runtime API.</summary>
+    public static IEnumerable<ListenerConfig> OtherListeners(BalancerConfig config) =>
+    [
+        .. config.UdpBinds, .. config.Global.StatsSockets,
+        .. config.LogForwards.SelectMany(static f => f.Datagrams.Concat(f.Streams)),
+        .. config.Peers.Where(static p => !p.Disabled).SelectMany(static p => p.Binds),
+    ];
 
     private static bool IsMissing(string? directory) =>
         directory is not null && !Directory.Exists(directory) && !RuntimeDirectories.Covers(directory + "/");
@@ -64,7 +81,8 @@ internal static class StartCheck
     /// so it causes no error. A missing address is an error only if the caller has listed the floating IPs that a
     /// failover adds.
     /// </summary>
-    private static string? BindError(BindConfig bind, Predicate<IPAddress>? mayLack)
+    /// <param name="ignoresUse">Whether the port may be in use, as by the running balancer or another protocol.</param>
+    private static string? BindError(ListenerConfig bind, Predicate<IPAddress>? mayLack, bool ignoresUse = false)
     {
         if (bind.Interface is not null || bind.Namespace is not null)
         {
@@ -89,7 +107,7 @@ internal static class StartCheck
             bool knowsFloatingIps = Environment.GetEnvironmentVariable(ListenerSocket.FloatingVariable) is not null;
             return e.SocketErrorCode switch
             {
-                SocketError.AddressAlreadyInUse => "Address already in use",
+                SocketError.AddressAlreadyInUse when !ignoresUse => "Address already in use",
                 SocketError.AddressNotAvailable when knowsFloatingIps && mayLack?.Invoke(bind.EndPoint!.Address) != true
                     => "Cannot assign requested address",
                 _ => null,

@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.Loading;
 using Buoy.Linux.Files;
 
@@ -33,8 +34,11 @@ internal sealed class StartTolerance(
         Served.AskedNames.Concat(Served.Config?.Servers.Select(static s => s.Host) ?? []),
         StringComparer.OrdinalIgnoreCase);
 
-    public bool MayLack(IPAddress address) => ToleratesAll
-        || (HasServed && Served.Config?.Binds.Any(bind => address.Equals(bind.EndPoint?.Address)) == true);
+    private IEnumerable<ListenerConfig> ServedListeners =>
+        Served.Config is { } config ? StartCheck.OtherListeners(config).Concat(config.Binds) : [];
+
+    public bool MayLack(IPAddress address) =>
+        ToleratesAll || (HasServed && ServedListeners.Any(bind => address.Equals(bind.EndPoint?.Address)));
 
     /// <summary>Adds a message for each name that the load has not found, and fails if one must exist.</summary>
     public LoadResult Judge(LoadResult loaded)

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Host;
+using Buoy.Balancer.Links;
 using Buoy.Balancer.Loading;
 
 namespace Buoy.Balancer.Tests.Host;
@@ -35,6 +36,25 @@ public sealed class StartCheckTests : IDisposable
     [Fact]
     public void Problems_OfAnAddressThatComesWithTheFailover_AreNone() =>
         Assert.Empty(StartCheck.Problems(Read(" bind 192.0.2.1:80\n")));
+
+    [Theory]
+    [InlineData(" bind 192.0.2.1:80\n")]
+    [InlineData("log-forward l\n dgram-bind 192.0.2.1:514\n log stdout local0\n")]
+    public void Problems_OfAnAddressThatNoFailoverBrings_NameIt_UnlessItMayBeMissing(string lines)
+    {
+        var config = Read(lines);
+        Environment.SetEnvironmentVariable(ListenerSocket.FloatingVariable, "192.0.2.2");
+        try
+        {
+            Assert.Contains("(Cannot assign requested address) for [192.0.2.1:",
+                Assert.Single(StartCheck.Problems(config)));
+            Assert.Empty(StartCheck.Problems(config, static _ => true));
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable(ListenerSocket.FloatingVariable, null);
+        }
+    }
 
     [Fact]
     public void Problems_OfMissingFolders_NameThoseThatNoStartMakes()

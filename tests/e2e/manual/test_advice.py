@@ -86,13 +86,15 @@ def test_advice_on_files(site):
 
 def test_advice_on_a_failed_start(site):
     first, _ = open_shop(site)
-    on(site.nodes, rf"sed -i 's/^listen echo/&\n  bind 192.0.2.7:80/' {HAPROXY_CFG}")
+    on(site.nodes, "mkdir /srv/sockets")
+    on(first, rf"sed -i 's|^listen echo|&\n  bind /srv/sockets/echo|' {HAPROXY_CFG}", "buoy apply --yes")
+    on(site.nodes, "rm -r /srv/sockets && sync")
     for node in site.nodes:
         node.cut_power()
     boot(*site.nodes)
     wait(first, "test $(crm status | grep -c 'haproxy.* start.* on lb\\|haproxy_start_0 on lb') = 2")
     shows(first, "buoy status --json", "it checks again by itself")
-    on(site.nodes, "ip address add 192.0.2.7/32 dev lo")
+    on(site.nodes, "mkdir /srv/sockets")
     await_status(first, seconds=90)
     fails_over(site)
 
