@@ -92,6 +92,21 @@ public sealed class WebSiteTests
     public void Text_ForAProbe_IsPlainWordsOfTheTitle(string page, string? text) =>
         Assert.Equal(text, SiteServer.TextOf(page));
 
+    [Theory]
+    [InlineData("admin@example.com", null, "Shop", "Shop")]
+    [InlineData(null, 401, "Other", null)]
+    public void Probe_ExpectsWhatAllServersGive_AndVerifiesNoCertificate(
+        string? acme, int? status, string secondTitle, string? text)
+    {
+        var site = WebSite.Parse(Plain with { Acme = acme });
+        SiteServer first = new(site.Servers[0], null, "Shop") { Status = status };
+        SiteServer[] servers = [first, first with { Text = secondTitle }, new(site.Servers[1], "is down", null)];
+        var probe = new SitePlan(site, null, false, servers).ProbeFor("192.0.2.9", isRouted: true);
+        Assert.Equal($"{(acme is null ? "http" : "https")}://www.example.com/", probe.Url);
+        Assert.Equal((status, text, acme is not null), (probe.Status, probe.Text, probe.IsInsecure));
+        Assert.True(probe.IsLocal);
+    }
+
     private static void AssertRefused(SiteOptions options, string why) =>
         Assert.Contains(why, Assert.Throws<FormatException>(() => WebSite.Parse(options)).Message);
 

@@ -1,5 +1,4 @@
 """`buoy init --site` on new machines: the web tutorial word for word, its other two kinds of site, and mistakes."""
-import re
 import socket
 import ssl
 import sys
@@ -47,11 +46,6 @@ def give_certificate(node, pem, chain=""):
     node.write("/root/privkey.pem", mark + key)
 
 
-def printed_probe(output):
-    probe, = re.findall(r"(?m)^  (buoy probe add .*)", output)
-    return probe
-
-
 def page(site, url, *options):
     return site.client.run("curl", "-gskm3", "--noproxy", "*", *options, url, check=False)
 
@@ -66,7 +60,7 @@ def test_site_in_a_browser(site):
     give_certificate(first, authority.issue(name=NAME), authority.root().read_text())
 
     output = invite(first, init, second)
-    assert "WARNING: the" not in output and printed_probe(output) == probe
+    assert "WARNING: the" not in output and "expects status 200 with the text 'Example shop'" in output
     receiver = Receiver(site.servers, SERVERS[0])
     on(first, probe, f"buoy alert add {receiver.url}")
 
@@ -75,7 +69,6 @@ def test_site_in_a_browser(site):
     for node in site.nodes:
         assert node.file(HAPROXY_CFG).read_text() == site_file()
         assert node.file(PEM).stat().st_mode & 0o077 == 0
-    shows(second, "crm configure show", "apply-confirm=true")
 
     chromium = Chromium(site.client, [f"--host-resolver-rules=MAP {NAME} {FLOATING}, MAP * ~NOTFOUND"],
                         trusted=authority.root())
@@ -120,7 +113,7 @@ def test_site_with_acme(site):
     init = f"{INIT} --acme admin@example.com"
     output = invite(first, init, second)
     require(60, is_issued, "the certificate is issued")
-    assert printed_probe(output) == f"buoy probe add https://{NAME}/ --text 'Example shop'"
+    assert f"https://{NAME}/ passes on lb1" in output
     assert page(site, f"http://{FLOATING}/", "-w%{http_code}") == "301"
     await_status(first)
     assert "joined already" in on(first, init)
@@ -148,8 +141,7 @@ def test_plain_site_replaces_the_first_file_of_a_pair(site):
     assert second.file(HAPROXY_CFG + ".before-init").read_text() == starter
     assert first.file(HAPROXY_CFG).read_text() == second.file(HAPROXY_CFG).read_text() != starter
     assert page(site, f"http://[{floating}]/").endswith("fd00:4::30 by http")
-    on(first, printed_probe(output))
-    shows(first, "crm configure show", "apply-confirm=true")
+    shows(first, "buoy probe list", f"http://{NAME}/")
 
 
 def test_mistakes_with_a_site_change_nothing(site):
@@ -188,12 +180,11 @@ def test_mistakes_with_a_site_change_nothing(site):
     node.shell("systemctl unmask buoy")
     on(node, TLS)
     assert page(site, f"https://{FLOATING}/").endswith("by https")
-    shows(node, "crm configure show", "apply-confirm=true")
     assert [node.file(f"{HAPROXY_CFG}.before-init{n}").read_text() for n in ("", ".2")] == ["earlier", DEBIANS]
 
     before = files()
-    on(node, "crm configure property apply-confirm=false", TLS)
-    shows(node, "crm configure show", "apply-confirm=false")
+    on(node, f"buoy probe add https://{NAME}/ --insecure --text by", TLS)
+    shows(node, "buoy probe list", "with the text 'by'")
     assert files() == before
     give_certificate(node, authority.issue(name=NAME), root)
     is_refused(f"{PEM} exists with another certificate")
