@@ -47,6 +47,7 @@ class Comparison:
         self.single = Node(self.pair.switch, count + 1, files)
         self.unique = itertools.count()
         self.counts = collections.Counter()
+        self.taken_out = {}
 
     def reload(self, with_state=False):
         """The other nodes keep the state files of their own last reloads."""
@@ -65,8 +66,8 @@ class Comparison:
         # HAProxy forgets that a "disabled" server was enabled and then went down. Buoy must not (differences.md).
         if with_state and re.search(r" s3 \S+ 0 (4|12) ", saved):
             self.single.ask("set server b/s3 health down")
-        for name, admin in [] if with_state else re.findall(r" (s[12]) \S+ \d+ (1|8) ", state):
-            self.single.ask(f"set server b/{name} state {'maint' if admin == '1' else 'drain'}")
+        for name, taken_out in self.taken_out.items():
+            self.single.ask(f"set server {name} state {taken_out}")
         before = {node: node.balancer() for node in self.pair.balancers()}
         self.pair.active.buoy("reload")
         # A new PID alone proves nothing: a node that has just returned may be replacing its balancer anyway.
@@ -74,6 +75,16 @@ class Comparison:
             until(lambda: f"{node.name} follows the reload: {self.state(node)}, HAProxy: {self.state(self.single)}",
                   lambda: node.balancer() != pid and self.state(node) == self.state(self.single))
         self.pair.settle()
+
+    def note_state(self, command):
+        """s3 has "disabled", and the later servers have no line, so only two can stay out."""
+        match command.split():
+            case ["set", "server", "b/s1" | "b/s2" as name, "state", "ready"] | ["enable", "server", name]:
+                self.taken_out.pop(name, None)
+            case ["set", "server", "b/s1" | "b/s2" as name, "state", state]:
+                self.taken_out[name] = state
+            case ["disable", "server", "b/s1" | "b/s2" as name]:
+                self.taken_out[name] = "maint"
 
     def bulk(self, node):
         n = next(self.unique)
@@ -173,7 +184,8 @@ class Comparison:
             targets = [active] if len(targets) == 1 and commands[0].startswith("add acl") else targets
             for node in [self.single, *targets]:
                 for command in commands:
-                    node.ask(command)
+                    if not node.ask(command) and node is self.single:
+                        self.note_state(command)
         self.counts["operations"] += 1
         self.last_asked = targets[-1]
         self.compare(r, online)
