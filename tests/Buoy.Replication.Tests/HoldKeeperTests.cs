@@ -86,6 +86,19 @@ public sealed class HoldKeeperTests : IDisposable
     }
 
     [Fact]
+    public void Counter_OfAServerThatIsHeld_OutlastsItsProcess()
+    {
+        Run("disable server b/x");
+        Reload(Line);
+        Run("set server b/x health up");
+        string before = _c[0].State;
+        _c.Restart(0);
+        HoldKeeper.FramesFor(_daemon).ToList().ForEach(_c[0].Send);
+        _c.Settle();
+        Assert.Equal(before, _c[0].State);
+    }
+
+    [Fact]
     public void PassiveNode_WithAnotherLine_EndsNothing()
     {
         Run("disable server b/x");

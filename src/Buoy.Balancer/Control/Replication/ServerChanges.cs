@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Control.Replication;
 /// <summary>Servers in the journal: what operators set, and the health that the active node sees.</summary>
 internal sealed class ServerChanges(ControlPlane plane)
 {
-    private const string Maintenance = "Maintenance";
+    public const string Maintenance = "Maintenance";
 
     /// <summary>
     /// The ids that servers should have but that were in use when they were added, by the servers' journal keys.

@@ -56,6 +56,14 @@ internal sealed class ServerHolds(ControlPlane plane, Journal journal, RuntimeDi
         }
 
         _ = CliCommands.RunHere(context, ["set", "server", held.Name, "state", held.State]);
+
+        // The journal was run while this server was not in maintenance yet, so its counter had no effect.
+        if (journal[Journal.KeyOf("server", held.Name, "health")] is { Body.IsEmpty: false } health
+            && Change.Read(health.Key, health.Body).Words is ["_health", _, ServerChanges.Maintenance, _] words)
+        {
+            _ = ServerChanges.Learn(context, words, leads: false);
+        }
+
         plane.Flush();
         digests.Note(key);
     }
