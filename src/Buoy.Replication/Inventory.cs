@@ -24,6 +24,15 @@ public enum ExpiringPart : byte
     RevocationList,
 }
 
+/// <summary>A server's line in the configuration.</summary>
+/// <param name="Name">BACKEND/SERVER.</param>
+/// <param name="Digest">Changes with any word after the server's name.</param>
+/// <param name="KeepsState">
+/// Whether a state from the socket outlasts a reload. It does not if the line has <c>disabled</c>, or DNS decides which
+/// machine the server is.
+/// </param>
+public readonly record struct ServerLine(string Name, ulong Digest, bool KeepsState);
+
 /// <summary>What a balancer offers to clients. It reports that at the start, and after a change.</summary>
 /// <param name="Paused">The frontends that a runtime command keeps from accepting clients.</param>
 public sealed record Inventory(
@@ -40,6 +49,12 @@ public sealed record Inventory(
 
     /// <summary>The proxies that reject all their traffic because of those.</summary>
     public IReadOnlyList<string> Closed { get; init; } = [];
+
+    /// <summary>The host names that it still lacks an address for, each with its server or its place.</summary>
+    public IReadOnlyList<string> Unresolved { get; init; } = [];
+
+    /// <summary>Null if the balancer is of a release that does not report them.</summary>
+    public IReadOnlyList<ServerLine>? Servers { get; init; }
 
     /// <summary>The balancer's <see cref="TlsOffer"/>s, which only an apply reads.</summary>
     public byte[] Offers { get; init; } = [];
@@ -58,9 +73,12 @@ public sealed record Inventory(
             Offers = r.ReadBytes(r.ReadInt32()),
             Mistakes = Optional(),
             Closed = Optional(),
+            Unresolved = Optional(),
+            Servers = IsAtEnd() ? null : List(() => new ServerLine(r.ReadString(), r.ReadUInt64(), r.ReadBoolean())),
         };
 
-        List<string> Optional() => r.BaseStream.Position == body.Length ? [] : List(r.ReadString);
+        bool IsAtEnd() => r.BaseStream.Position == body.Length;
+        List<string> Optional() => IsAtEnd() ? [] : List(r.ReadString);
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
     }
 
@@ -94,12 +112,18 @@ public sealed record Inventory(
         w.Write(Certificates.Select(static c => (byte)c.Part).ToArray());
         w.Write(Offers.Length);
         w.Write(Offers);
-        if (Mistakes.Count > 0)
+        foreach (var texts in (IReadOnlyList<string>[])[Mistakes, Closed, Unresolved])
         {
-            w.Write(Mistakes.Count);
-            Mistakes.ToList().ForEach(w.Write);
-            w.Write(Closed.Count);
-            Closed.ToList().ForEach(w.Write);
+            w.Write(texts.Count);
+            texts.ToList().ForEach(w.Write);
+        }
+
+        w.Write(Servers?.Count ?? 0);
+        foreach (var line in Servers ?? [])
+        {
+            w.Write(line.Name);
+            w.Write(line.Digest);
+            w.Write(line.KeepsState);
         }
 
         return bytes.ToArray();

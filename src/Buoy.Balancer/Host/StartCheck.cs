@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Links;
@@ -19,7 +20,8 @@ internal static class StartCheck
     public static bool Wanted => Environment.GetEnvironmentVariable(Variable) == "1";
 
     /// <summary>Returns one message for each problem, worded as a failing start would word it.</summary>
-    public static IEnumerable<string> Problems(BalancerConfig config)
+    /// <param name="mayLack">Whether a <c>bind</c> may have an address that this machine lacks.</param>
+    public static IEnumerable<string> Problems(BalancerConfig config, Predicate<IPAddress>? mayLack = null)
     {
         foreach (var socket in config.Global.StatsSockets)
         {
@@ -37,7 +39,7 @@ internal static class StartCheck
             {
                 problem = $"cannot bind UNIX socket (No such file or directory) [{path}]";
             }
-            else if (bind.EndPoint is not null && BindError(bind) is { } error)
+            else if (bind.EndPoint is not null && BindError(bind, mayLack) is { } error)
             {
                 problem = $"cannot bind socket ({error}) for [{bind.EndPoint}]";
             }
@@ -48,11 +50,28 @@ internal static class StartCheck
             }
         }
 
+        // A start binds these without having their addresses, so only this check finds a mistyped one.
+        foreach (var bind in OtherListeners(config).Where(static b => b.EndPoint is not null))
+        {
+            if (BindError(bind, mayLack, ignoresUse: true) is { } error)
+            {
+                yield return $"Binding [{bind.Place}]: cannot bind socket ({error}) for [{bind.EndPoint}]";
+            }
+        }
+
         if (config.Global.Chroot is { } root && IsMissing(root))
         {
             yield return $"[haproxy.main()] Cannot chroot({root}): No such file or directory";
         }
     }
+
+    /// <summary>The listeners of UDP, log-forward and peers sections, and of the runtime API.</summary>
+    public static IEnumerable<ListenerConfig> OtherListeners(BalancerConfig config) =>
+    [
+        .. config.UdpBinds, .. config.Global.StatsSockets,
+        .. config.LogForwards.SelectMany(static f => f.Datagrams.Concat(f.Streams)),
+        .. config.Peers.Where(static p => !p.Disabled).SelectMany(static p => p.Binds),
+    ];
 
     private static bool IsMissing(string? directory) =>
         directory is not null && !Directory.Exists(directory) && !RuntimeDirectories.Covers(directory + "/");
@@ -62,7 +81,8 @@ internal static class StartCheck
     /// so it causes no error. A missing address is an error only if the caller has listed the floating IPs that a
     /// failover adds.
     /// </summary>
-    private static string? BindError(BindConfig bind)
+    /// <param name="ignoresUse">Whether the port may be in use, as by the running balancer or another protocol.</param>
+    private static string? BindError(ListenerConfig bind, Predicate<IPAddress>? mayLack, bool ignoresUse = false)
     {
         if (bind.Interface is not null || bind.Namespace is not null)
         {
@@ -87,8 +107,9 @@ internal static class StartCheck
             bool knowsFloatingIps = Environment.GetEnvironmentVariable(ListenerSocket.FloatingVariable) is not null;
             return e.SocketErrorCode switch
             {
-                SocketError.AddressAlreadyInUse => "Address already in use",
-                SocketError.AddressNotAvailable when knowsFloatingIps => "Cannot assign requested address",
+                SocketError.AddressAlreadyInUse when !ignoresUse => "Address already in use",
+                SocketError.AddressNotAvailable when knowsFloatingIps && mayLack?.Invoke(bind.EndPoint!.Address) != true
+                    => "Cannot assign requested address",
                 _ => null,
             };
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Hashing;
 using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Servers;
@@ -44,7 +45,8 @@ internal static class ServerParser
             }
             else
             {
-                proxy!.Servers.Add(Line(context, proxy, settings.DefaultServer));
+                ulong digest = XxHash3.HashToUInt64(ByteText.Bytes(string.Join('\n', context.Words.Skip(2))));
+                proxy!.Servers.Add(Line(context, proxy, settings.DefaultServer with { LineDigest = digest }));
             }
         }
         catch (ConfigurationException e)
@@ -129,6 +131,14 @@ internal static class ServerParser
         if (a.IsName && a.Host.Split('.').Any(label => label.Length is 0 or > 63))
         {
             throw new ConfigurationException($"the address of server '{context[1]}' is no valid name for DNS");
+        }
+
+        // A name behind ipv4@ or ipv6@ is resolved at once. If that has failed, it is treated like any other name.
+        if (VanishedNames.IsStandIn(a.Address))
+        {
+            NameLookup.Vanished!.Missing.Remove((a.Host, context.Place));
+            defaults = defaults with { Family = a.Address!.AddressFamily, InitAddr = ["libc"], Resolvers = null };
+            a = a with { Address = null };
         }
 
         return defaults with

@@ -47,11 +47,16 @@ class Comparison:
         self.single = Node(self.pair.switch, count + 1, files)
         self.unique = itertools.count()
         self.counts = collections.Counter()
+        self.taken_out = {}
 
     def reload(self, with_state=False):
         """The other nodes keep the state files of their own last reloads."""
-        for node in (self.pair.active, self.single):
-            node.write(STATE, saved := node.ask("show servers state") + "\n" if with_state else "1\n")
+        active = self.pair.active
+        active.write(STATE, active.ask("show servers state") + "\n" if with_state else "1\n")
+        # In a cluster the port of a line beats the state file, and a server stays out without one (differences.md).
+        state = self.single.ask("show servers state") + "\n" if self.process else "1\n"
+        saved = re.sub(r"(?m)^((?:\S+ ){3}s([123]) (?:\S+ ){14})\d+", r"\g<1>700\2", state) if with_state else "1\n"
+        self.single.write(STATE, saved)
         if self.process:
             self.single.shell("kill -KILL $(cat /run/pid)")
             self.process.wait()
@@ -61,6 +66,8 @@ class Comparison:
         # HAProxy forgets that a "disabled" server was enabled and then went down. Buoy must not (differences.md).
         if with_state and re.search(r" s3 \S+ 0 (4|12) ", saved):
             self.single.ask("set server b/s3 health down")
+        for name, taken_out in self.taken_out.items():
+            self.single.ask(f"set server {name} state {taken_out}")
         before = {node: node.balancer() for node in self.pair.balancers()}
         self.pair.active.buoy("reload")
         # A new PID alone proves nothing: a node that has just returned may be replacing its balancer anyway.
@@ -68,6 +75,16 @@ class Comparison:
             until(lambda: f"{node.name} follows the reload: {self.state(node)}, HAProxy: {self.state(self.single)}",
                   lambda: node.balancer() != pid and self.state(node) == self.state(self.single))
         self.pair.settle()
+
+    def note_state(self, command):
+        """s3 has "disabled", and the later servers have no line, so only two can stay out."""
+        match command.split():
+            case ["set", "server", "b/s1" | "b/s2" as name, "state", "ready"] | ["enable", "server", name]:
+                self.taken_out.pop(name, None)
+            case ["set", "server", "b/s1" | "b/s2" as name, "state", state]:
+                self.taken_out[name] = state
+            case ["disable", "server", "b/s1" | "b/s2" as name]:
+                self.taken_out[name] = "maint"
 
     def bulk(self, node):
         n = next(self.unique)
@@ -167,7 +184,8 @@ class Comparison:
             targets = [active] if len(targets) == 1 and commands[0].startswith("add acl") else targets
             for node in [self.single, *targets]:
                 for command in commands:
-                    node.ask(command)
+                    if not node.ask(command) and node is self.single:
+                        self.note_state(command)
         self.counts["operations"] += 1
         self.last_asked = targets[-1]
         self.compare(r, online)
