@@ -132,7 +132,7 @@ def add_site(pair):
     node.write(stack.HAPROXY_CFG, (EXAMPLE / "haproxy.cfg").read_text() + SITE)
     node.shell("""openssl req -x509 -newkey rsa:2048 -nodes -days 90 -subj /CN=www.example.com -keyout - \\
             -addext subjectAltName=DNS:www.example.com,DNS:example.com >/etc/haproxy/site.pem
-        buoy apply && buoy probe add --insecure https://www.example.com/""")
+        buoy apply --force && buoy probe add --insecure https://www.example.com/""")
     pair.client.spawn("sh", "-c", f"exec curl -sk --noproxy '*' --rate 20/s $(yes https://{FLOATING}/ | head -9000)")
 
 

@@ -78,6 +78,9 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     }
 
     /// <inheritdoc/>
+    public IReadOnlyList<string> Reloadable => [.. _haproxy.Readiness.Known.Select(static r => r.ResourceId)];
+
+    /// <inheritdoc/>
     public void Reload(string? resourceId, bool refusesDamagedPem, Action<IReadOnlyList<ReloadResult>> done)
     {
         const int TimeoutMs = 30_000;

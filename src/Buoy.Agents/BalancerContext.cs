@@ -38,8 +38,8 @@ public sealed class BalancerContext
 
     public Balancer.Installations Installations { get; } = new();
 
-    /// <summary>Null in a daemon that has no state directory for them.</summary>
-    public Balancer.StoredCopies? StoredCopies { get; set; }
+    /// <summary>Null in a daemon that has no state directory. Its balancers then load the disk.</summary>
+    public Balancer.ServedTrees? Served { get; set; }
 
     /// <summary>Called when a new process of a resource listens, and has left its list of loaded files.</summary>
     public Action<string> Loaded { get; set; } = static _ => { };
@@ -52,10 +52,10 @@ public sealed class BalancerContext
     public string? QuicKey { get; init; }
 
     /// <summary>
-    /// Called when files that a resource's process has loaded have changed. The flag is true if they were only touched
-    /// and their content is the same.
+    /// Called when a balancer has received SIGUSR2, or when one that another program has started is taken over. Null
+    /// replaces the process without a commit.
     /// </summary>
-    public Action<string, bool> Outdated { get; set; } = static (_, _) => { };
+    public Action<string>? ReloadAsked { get; set; }
 
     /// <summary>
     /// Passes a resource its parameters from the CIB. A passive node runs no operation that would deliver them.
@@ -121,7 +121,7 @@ public enum BalancerRole
     /// <summary>It listens, but the resource is not started here.</summary>
     Passive,
 
-    /// <summary>The resource is started here. The process keeps the files that it has loaded until a reload.</summary>
+    /// <summary>The resource is started here.</summary>
     Started,
 }
 
@@ -134,10 +134,21 @@ public sealed record BalancerSetup(
 {
     public string Name => BalancerContext.NameOf(Resource);
 
-    /// <summary>Where its <see cref="Balancer.StoredCopies"/> lie while it has any.</summary>
-    public string? StoredCopies { get; init; }
+    /// <summary>The file or directory of each <c>-f</c>.</summary>
+    public IEnumerable<string> Configuration => Arguments.Where((_, i) => i > 0 && Arguments[i - 1] == "-f")
+        .Select(static path => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)));
 
-    public bool HasStoredCopies => Directory.Exists(StoredCopies);
+    public string ConfigurationKey => string.Join('\n', Configuration);
+
+    /// <summary>Returns the setup with the files of another <see cref="ConfigurationKey"/>.</summary>
+    public BalancerSetup Loading(string key) => this with
+    {
+        Arguments =
+        [
+            .. key.Split('\n').SelectMany(static path => new[] { "-f", path }),
+            .. Arguments.Where((word, i) => word != "-f" && (i == 0 || Arguments[i - 1] != "-f")),
+        ],
+    };
 
     /// <summary>The environment that each balancer starts with, as NAME=VALUE.</summary>
     public static IReadOnlyList<string> Variables => AgentEnvironment.Lines(AgentEnvironment.ForBalancer());

@@ -159,7 +159,7 @@ internal sealed class BalancerLinks : IDisposable
             if (link == _current)
             {
                 _shared.Processes.Remove(_resource);
-                Checks?.NoteFiles(_resource, null);
+                Checks?.NoteProcess(_resource, runs: false);
                 _roster.Report(DigestScope.NoBalancer);
             }
 
@@ -277,7 +277,7 @@ internal sealed class BalancerLinks : IDisposable
                 Checks?.NoteQuic(_resource, frame.Key);
                 break;
             case FrameKind.Checks when link == _current:
-                Checks?.NoteFiles(_resource, link.Process.Digest);
+                Checks?.NoteProcess(_resource, runs: true);
                 Checks?.Note(_resource, frame, _leads);
                 break;
             case FrameKind.FailedServers when link == _current:

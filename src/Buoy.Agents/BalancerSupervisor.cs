@@ -42,7 +42,7 @@ internal sealed class BalancerSupervisor(
     private (AgentRequest Request, HaproxyParameters Parameters)? _known;
 
     /// <summary>
-    /// A digest of the files from which the current process was started. It is empty for an adopted process.
+    /// Identifies the files from which the current process was started. It is empty for an adopted process.
     /// </summary>
     private string _files = "";
     private string? _problem;
@@ -54,14 +54,9 @@ internal sealed class BalancerSupervisor(
     private bool _isLeft, _isDisposed, _isNeeded, _replaces;
 
     /// <summary>
-    /// Whether the files have changed, or another node has reloaded, since the current process started.
+    /// Whether this or another node has reloaded since the current process started.
     /// </summary>
     private bool _isOutdated;
-
-    /// <summary>
-    /// Whether the files were only touched and have the same content. That is no reason to disturb a drain.
-    /// </summary>
-    private bool _isOnlyTouched;
     private BalancerLinks? _links;
     private ListenerWatch? _watch;
     private BalancerTuning _tuning = new();
@@ -295,7 +290,7 @@ internal sealed class BalancerSupervisor(
         var step = new OperationStep();
         AfterLaunch(step, end, () =>
         {
-            if (!again && !_isOutdated && _current is { HangsForMs: null } && _files.Length > 0 && _files == Files(p))
+            if (!again && !_isOutdated && _current is { HangsForMs: null } && HasFiles(p))
             {
                 Done(new Outcome(Ocf.Ok));
             }
@@ -329,13 +324,9 @@ internal sealed class BalancerSupervisor(
     /// </summary>
     public void ReplaceIfUnwatched() => _replaces = Started is { IsAttached: false };
 
-    /// <summary>
-    /// Called when the files have changed. A standby is restarted with them; a started process keeps the ones it has
-    /// loaded.
-    /// </summary>
-    public void Renew(bool isOnlyTouched = false)
+    /// <summary>Called after a reload. A standby is started again, and a started process goes on.</summary>
+    private void Renew()
     {
-        _isOnlyTouched = isOnlyTouched && (_isOnlyTouched || !_isOutdated);
         _isOutdated = true;
         _retryAt = 0;
         _retryMs = FirstRetryMs;
@@ -482,7 +473,7 @@ internal sealed class BalancerSupervisor(
 
         _isNeeded = requirement != BalancerDemand.None;
 
-        bool drainsWithOldFiles = _isOutdated && !_isOnlyTouched && _current is not null && OnlyDrains;
+        bool drainsWithOldFiles = _isOutdated && _current is not null && OnlyDrains;
         bool isUnfit = _current is not { HangsForMs: null } || drainsWithOldFiles
             || ((_isOutdated || _files.Length == 0) && requirement == BalancerDemand.Standby);
         bool needsNext = drainsWithOldFiles || (requirement.HasFlag(BalancerDemand.Standby) && isUnfit);
@@ -646,7 +637,7 @@ internal sealed class BalancerSupervisor(
         AgentRequest request, HaproxyParameters p, bool isStandby, bool isReload, OperationStep step,
         Action<Outcome> end)
     {
-        string files = Files(p);
+        string files = HasRevision(p) ? Arguments(p) : $"{Arguments(p)}{Files(p)}";
         long began = EventLoop.Now;
         bool inherits = _current is { HangsForMs: null } && !RunsOutside;
         bool wasOutdated = _isOutdated;
@@ -660,7 +651,6 @@ internal sealed class BalancerSupervisor(
             _launching = null;
             bool succeeded = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
             _isOutdated |= wasOutdated && !succeeded;
-            _isOnlyTouched &= succeeded;
             _links?.EndLaunch(succeeded);
             if (succeeded)
             {
@@ -814,6 +804,23 @@ internal sealed class BalancerSupervisor(
 
         _listeners = [];
     }
+
+    private bool HasRevision(HaproxyParameters p) =>
+        p.BinPath is null && options.Balancers?.Served?.IndexOf(resource) is not null;
+
+    /// <summary>Whether the current process has what a start would load. Only a reload changes a revision.</summary>
+    private bool HasFiles(HaproxyParameters p)
+    {
+        if (HasRevision(p))
+        {
+            return _files.StartsWith(Arguments(p), StringComparison.Ordinal);
+        }
+
+        return Files(p) is [_, ..] digest && _files == $"{Arguments(p)}{digest}";
+    }
+
+    private static string Arguments(HaproxyParameters p) =>
+        $"{p.BinPath}\0{string.Join('\0', p.FileArguments())}\n";
 
     private void WriteList() => launcher.WriteList(
         resource, WorkersFile, [.. Processes.Select(static p => p.Pid.ToString(CultureInfo.InvariantCulture))]);

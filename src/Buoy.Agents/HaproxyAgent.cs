@@ -31,9 +31,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         _launcher = new BalancerLauncher(loop, options);
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true))
         {
-            IsInstalling = resource => _options.Balancers?.Installations.IsExpectedOrUnderWay(resource) == true,
+            IsInstalling = resource => _options.Balancers?.Installations.IsUnderWay(resource) == true,
+            LoadsDisk = resource => TreeOf(resource) is null,
         };
-        _options.Balancers?.Outdated = (resource, isOnlyTouched) => SupervisorOf(resource).Renew(isOnlyTouched);
         _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);
         _options.Balancers?.StateOf = resource =>
         {
@@ -126,10 +126,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             {
                 setup = new BalancerSetup(
                     request.ResourceId, _options.BalancerCommand, p.FileArguments(),
-                    _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedSuffix))
-                {
-                    StoredCopies = _options.Balancers.StoredCopies?.TreeOf(request.ResourceId),
-                };
+                    _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedSuffix));
             }
 
             balancers.SetSetup(request.ResourceId, setup);
@@ -144,7 +141,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         // that is when a child of this daemon replaces it.
         if (p.BinPath is null && request.IntervalMs > 0 && supervisor.RunsOutside)
         {
-            _loop.Post(() => ReloadAsked(request.ResourceId, false));
+            _loop.Post(() => AskForReload(request.ResourceId, isByOperator: false));
         }
         else if (p.BinPath is null && request.IntervalMs > 0)
         {
@@ -210,6 +207,20 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         Readiness.Dispose();
     }
 
+    /// <summary>Null if the resource's next process would load the disk.</summary>
+    private string? TreeOf(string resource) => _options.Balancers?.Served?.IndexOf(resource);
+
+    private void AskForReload(string resource, bool isByOperator)
+    {
+        if (TreeOf(resource) is not null && _options.Balancers?.ReloadAsked is { } commit)
+        {
+            commit(resource);
+            return;
+        }
+
+        ReloadAsked(resource, isByOperator);
+    }
+
     private BalancerSupervisor SupervisorOf(string resource)
     {
         if (_supervisors.TryGetValue(resource, out var there))
@@ -220,7 +231,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         var supervisor =
             new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome))
             {
-                ReloadRequested = () => ReloadAsked(resource, true),
+                ReloadRequested = () => AskForReload(resource, isByOperator: true),
                 IsInDoubt = () => Readiness.IsInDoubt(resource),
                 StandbyStarted = () => Readiness.StandbyStarted(resource),
             };
@@ -243,7 +254,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             return null;
         }
 
-        if (!File.Exists(p.ConfFile) && !supervisor.HasProcess)
+        bool loadsDisk = p.BinPath is not null || TreeOf(request.ResourceId) is null;
+        if (loadsDisk && !File.Exists(p.ConfFile) && !supervisor.HasProcess)
         {
             end(new Outcome(Ocf.NotInstalled, $"parameter conffile=\"{p.ConfFile}\": no such file"));
             return null;
@@ -266,8 +278,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     private IRunningOperation? Reload(
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)
     {
-        // An apply has already checked the files. But with no process to replace, only another check would read the
-        // installed ones.
+        // A commit has already checked the files. But with no process to replace, only another check tells the
+        // readiness.
         bool isChecked = _options.Balancers?.Installations.IsChecked(request.ResourceId) == true;
         if (!isChecked || request.RefusesDamagedPem || !supervisor.HasProcess)
         {
@@ -294,13 +306,6 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end) =>
         Checked(request, p, quiet: true, end, output =>
         {
-            // An operator's reload loads the files on the disk, and those have just passed the check.
-            if (request.RefusesDamagedPem && _options.Balancers?.StoredCopies?.Drop(request.ResourceId) is { } problem)
-            {
-                end(new Outcome(Ocf.Error, problem));
-                return null;
-            }
-
             string[] lines = output.Split('\n');
             string warnings = string.Join('\n', ReloadWarnings.OfCheck(lines)
                 .Concat(_options.Balancers?.ReloadLosses(request.ResourceId, lines) ?? []));
@@ -380,12 +385,12 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         arguments.AddRange(["-c", .. p.FileArguments()]);
         var environment = AgentEnvironment.ForBalancer();
         environment["BUOY_CHECK_START"] = "1";
-        environment[DamagedPemSetting.Variable] = request.RefusesDamagedPem
-            ? DamagedPemSetting.Refuse : DamagedPemSetting.Accept;
-        if (!request.RefusesDamagedPem)
-        {
-            _options.Balancers?.StoredCopies?.Use(request.ResourceId, environment);
-        }
+
+        // A revision must start. But an operator's reload must not replace a good process by a worse one.
+        environment[DamagedPemSetting.Variable] =
+            request.RefusesDamagedPem ? DamagedPemSetting.Refuse : DamagedPemSetting.Accept;
+        environment[ReferencedFiles.ServedVariable] = TreeOf(request.ResourceId) ?? "";
+        _options.Balancers?.Served?.Use(request.ResourceId, environment);
 
         Outcome Judge(ProcessResult r)
         {

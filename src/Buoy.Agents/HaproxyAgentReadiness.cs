@@ -73,6 +73,9 @@ internal sealed class HaproxyAgentReadiness(
     /// <summary>Returns true if an apply is about to load a resource's files, which makes a check redundant.</summary>
     public Func<string, bool> IsInstalling { get; init; } = static _ => false;
 
+    /// <summary>Returns false if a resource's balancer loads a revision, so that no edit concerns it.</summary>
+    public Func<string, bool> LoadsDisk { get; init; } = static _ => true;
+
     /// <summary>The last operation of each resource that this node knows.</summary>
     public IEnumerable<AgentRequest> Known => _subjects.Values.Select(static s => s.Request);
 
@@ -340,7 +343,8 @@ internal sealed class HaproxyAgentReadiness(
 
     private void OnChange(string path)
     {
-        foreach (var s in _subjects.Values)
+        bool ReadsDisk(Subject s) => s.Parameters.BinPath is not null || LoadsDisk(s.Request.ResourceId);
+        foreach (var s in _subjects.Values.Where(ReadsDisk))
         {
             if (path.Length == 0 || s.Files.Contains(path) || s.Files.Contains(Path.GetDirectoryName(path) ?? "/")
                 || s.Files.Any(f => f.StartsWith(path + "/", StringComparison.Ordinal)))

@@ -73,7 +73,11 @@ public sealed record AgentResult(
 /// On a node where the resource does not run, why the standby balancer cannot load the files.
 /// </param>
 /// <param name="Warnings">The warnings, one per line.</param>
-public sealed record ReloadResult(string Resource, int Rc, string Reason, string Warnings = "");
+public sealed record ReloadResult(string Resource, int Rc, string Reason, string Warnings = "")
+{
+    /// <summary>What a commit has printed. Null if there was none.</summary>
+    public string? Output { get; init; }
+}
 
 /// <summary>
 /// Runs operations of resource agents on this node. Operations of one resource run one at a time, in order; different
@@ -119,6 +123,9 @@ public interface IAgentExecutor : IDisposable
     /// </summary>
     /// <param name="refusesDamagedPem">True for an operator's reload; false if a node only catches up.</param>
     void Reload(string? resourceId, bool refusesDamagedPem, Action<IReadOnlyList<ReloadResult>> done) => done([]);
+
+    /// <summary>The ids of the resources that <see cref="Reload"/> knows.</summary>
+    IReadOnlyList<string> Reloadable => [];
 
     /// <summary>
     /// Queues an operation. <paramref name="done"/> is called once for a single operation. For a recurring one it is

@@ -68,10 +68,6 @@ public static class ClusterProperties
 
     public static bool AlwaysServesAlone(XElement cib) => Value(cib, "serve-alone")?.ToLowerInvariant() == "always";
 
-    /// <summary>A value that is no boolean counts as true, so that a typo turns no safeguard off.</summary>
-    public static bool ConfirmsApplies(XElement cib) =>
-        Value(cib, "apply-confirm") is { } value && !CibBoolean.IsFalse(value);
-
     public static bool AsksToServeAlone(XElement cib) => CibBoolean.IsTrue(Value(cib, "serve-alone"));
 
     /// <summary>

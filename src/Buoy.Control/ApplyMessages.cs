@@ -12,12 +12,12 @@ public sealed record ApplyRequest(string? Resource = null)
     /// <summary>The number of the revision to return to.</summary>
     public int? Revision { get; init; }
 
-    /// <summary>Neither newer files, nor a waiting balancer or a probe that fails, stop it.</summary>
+    /// <summary>Neither newer files, nor a waiting balancer that fails, nor harm stop it.</summary>
     public bool IsForced { get; init; }
 
     public bool IsDryRun { get; init; }
 
-    /// <summary>The cluster has <c>apply-confirm</c>, and the command has no <c>--yes</c>.</summary>
+    /// <summary>The command has no <c>--yes</c>.</summary>
     public bool NeedsConsent { get; init; }
 
     /// <summary>The <see cref="ApplyEnd.Question"/> to which the operator has said yes.</summary>
@@ -25,8 +25,22 @@ public sealed record ApplyRequest(string? Resource = null)
 
     public string? User { get; init; }
 
-    /// <inheritdoc cref="FileRequest.ExpectedAddresses"/>
-    public IReadOnlyList<string>? ExpectedAddresses { get; init; }
+    /// <summary>It never asks, carries only what has changed on its node, and skips what was refused.</summary>
+    public bool IsReload { get; init; }
+
+    /// <summary>The digests of files that the running balancers already equal. They are committed without a load.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? Records { get; init; }
+
+    /// <summary>Returns one of <see cref="RevisionCause"/>.</summary>
+    public string Cause() => this switch
+    {
+        { IsUndo: true } => RevisionCause.Undo,
+        { Revision: not null } => RevisionCause.Return,
+        { Records: not null } => RevisionCause.Runtime,
+        { IsReload: true } => RevisionCause.Reload,
+        _ => RevisionCause.Apply,
+    };
 }
 
 /// <param name="Text">Whole lines for the standard output, or one warning without its label and newline.</param>
@@ -41,6 +55,9 @@ public sealed record ApplyEnd(string? Error = null)
 {
     /// <summary>The status will name a backend without a server, once the new balancer has reported it.</summary>
     public bool HasDownBackend { get; init; }
+
+    /// <summary>A reload has found nothing to commit.</summary>
+    public bool IsIdle { get; init; }
 
     /// <summary>A node does not know the resource yet. That ends when the cluster has probed it there.</summary>
     public bool MayRetry { get; init; }
@@ -110,6 +127,9 @@ public interface IApplyTrial
     TrialBaseline? Measure(string resource);
 
     TrialResult Judge(string resource, TrialBaseline baseline);
+
+    /// <summary>Returns the <see cref="FileRequest.ExpectedAddresses"/> of this moment.</summary>
+    IReadOnlyList<string> ExpectedAddresses();
 
     CandidateReport AskCandidates(CandidateJob job);
 }

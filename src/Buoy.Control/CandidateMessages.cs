@@ -26,7 +26,7 @@ public sealed record ProbeOrigin(string Node, Probe Probe, IReadOnlyList<string>
 /// <param name="Arguments">The balancer's options.</param>
 public sealed record CandidateJob(IReadOnlyList<string> Arguments)
 {
-    /// <summary>A directory tree whose files stand in for those on the disk, or null.</summary>
+    /// <summary>The index of the files that stand in for those on the disk, or null.</summary>
     public string? Tree { get; init; }
 
     public UrlRequest? Url { get; init; }
@@ -69,6 +69,15 @@ public sealed record CandidateReport(string? Problem = null)
 {
     /// <summary>The problem is a crash, so the balancer may crash in the same way.</summary>
     public bool HasCrashed { get; init; }
+
+    /// <summary>The problem is that a candidate has run, and has exited or used up its time or memory.</summary>
+    public bool HasFailed { get; init; }
+
+    /// <summary>The number of the sample's addresses that the served files serve.</summary>
+    public int ServedAddresses { get; init; }
+
+    /// <summary>Those of them that the new files would mostly refuse. A ban of one or two does not count.</summary>
+    public int AddressesTurnedAway { get; init; }
 
     public UrlExplanation? Explanation { get; init; }
 

@@ -22,8 +22,6 @@ public static class PeerTexts
     /// <summary>Reasons of a failed fencing. The first is followed by the node's name.</summary>
     public const string NoFenceDevice = "no device can fence", NoFenceResponse = "no response in time";
 
-    /// <summary>The end of a warning about files that an apply has loaded.</summary>
-    private const string UndoAdvice = "; to go back: buoy apply --undo";
 
     private const string StartDone = " start done on ", FirstAnswer = " first answer";
 
@@ -90,9 +88,6 @@ public static class PeerTexts
     public static bool IsBindErrorOf(string error, string address) =>
         error.Contains($"[{address}:", StringComparison.Ordinal)
         || error.Contains($"[{address}]", StringComparison.Ordinal);
-
-    /// <summary>Returns a node's warning for an apply that cannot be undone.</summary>
-    public static string WithoutUndoAdvice(string warning) => warning.Replace(UndoAdvice, "");
 }
 
 /// <summary>A resource has started on a node.</summary>

@@ -7,6 +7,11 @@ public static class RevisionCause
 {
     public const string Apply = "apply", Undo = "undo", Return = "revision", Rollback = "rollback";
     public const string Reload = "reload", Restart = "restart", Failover = "failover";
+
+    /// <summary>A job has made the same change in a file and through the runtime API.</summary>
+    public const string Runtime = "runtime";
+
+    public const string Merge = "merge";
 }
 
 /// <summary>Stored as numbers. Where two nodes disagree about a revision, the higher value counts.</summary>
@@ -19,7 +24,7 @@ public enum ProbeVerdict
 
 /// <summary>A set of a balancer's files that has served clients.</summary>
 /// <param name="Id">A stamp of the cluster's journal. It orders the revisions, and never changes.</param>
-/// <param name="Node">Where it was first served. Empty if no node served when it was applied.</param>
+/// <param name="Node">Where it was committed. Empty if that is not known.</param>
 /// <param name="How">One of <see cref="RevisionCause"/>.</param>
 /// <param name="Content">A digest of the files' paths and contents.</param>
 public sealed record Revision(long Id, DateTimeOffset At, string Node, string How, string Content)
@@ -35,8 +40,11 @@ public sealed record Revision(long Id, DateTimeOffset At, string Node, string Ho
     /// <summary>A digest of the files' modes and owners.</summary>
     public string? Permissions { get; init; }
 
-    /// <summary>The digest of the balancer's own list of loaded files. It spares reading them again.</summary>
-    public string? Loaded { get; init; }
+    /// <summary>False for what an earlier release has recorded, until a commit has taken it over.</summary>
+    public bool IsCommitted { get; init; }
+
+    /// <summary>It came unasked, and has changed only lists, certificates and the like. An undo keeps it.</summary>
+    public bool IsData { get; init; }
 
     /// <summary>The first few files that differ from the revision before. Null if that is not known.</summary>
     public IReadOnlyList<string>? Changed { get; init; }
@@ -95,13 +103,11 @@ public sealed record RevisionReport(string Resource, IReadOnlyList<Revision> Rev
     /// <summary>Null unless clients or probes fail, and began to do so with a revision.</summary>
     public RevisionSuspicion? Suspicion { get; init; }
 
-    public IReadOnlyList<StoredCopyReport> StoredCopies { get; init; } = [];
-
     /// <summary>The status warns of each for as long as an earlier certificate is served in its place.</summary>
     public IReadOnlyList<CertificateRenewal> LostRenewals { get; init; } = [];
 
-    /// <summary>When the last apply began, if its trial has refused it. Such files never become a revision.</summary>
-    public DateTimeOffset? RefusedAt { get; init; }
+    /// <summary>The recent commits that were refused with nobody watching, or for their harm.</summary>
+    public IReadOnlyList<RefusalReport>? Refusals { get; init; }
 }
 
 /// <param name="WayBack">The number of the revision that served before the failure.</param>
@@ -111,9 +117,10 @@ public sealed record RevisionSuspicion(Revision Suspect, int WayBack)
     public bool IsUndo { get; init; }
 }
 
-/// <summary>A node whose balancer loads stored copies, because an apply may not write these files.</summary>
-/// <param name="Files">For people: the first file that still has the edit, and how many more do.</param>
-public sealed record StoredCopyReport(string Node, string Files);
+/// <param name="How">One of <see cref="RevisionCause"/>.</param>
+/// <param name="Reason">It quotes nothing of the files.</param>
+/// <param name="WasLoaded">The commit has gone back, and so has a revision.</param>
+public sealed record RefusalReport(DateTimeOffset At, string How, string Reason, bool WasLoaded);
 
 /// <summary>A certificate of an apply that would have replaced one in use.</summary>
 /// <param name="File">The file of the certificate in use.</param>

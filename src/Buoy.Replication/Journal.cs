@@ -46,14 +46,6 @@ public sealed class Journal(int origin)
 
     public bool IsFull => _byStamp.Count >= MaxEntries || _bytes >= MaxBytes;
 
-    /// <summary>
-    /// Whether an object that a runtime command has changed was also changed in the configuration files.
-    /// </summary>
-    public bool HasEditedObject => Below(KeyOf(VersionsPart))
-        .DistinctBy(static e => e.Key[..(e.Key.LastIndexOf('@') + 1)])
-        .CountBy(static e => e.Key[..(e.Key.LastIndexOf(Separator, e.Key.Length - 2) + 1)])
-        .Any(static o => o.Value > 1);
-
     public Frame? this[string key] => _byKey.TryGetValue(Probe(key), out var entry) ? entry : null;
 
     public static string KeyOf(params ReadOnlySpan<string> parts) => string.Join(Separator, parts) + Separator;
@@ -61,6 +53,8 @@ public sealed class Journal(int origin)
     public static int OriginOf(long stamp) => (int)(stamp & ((1 << OriginBits) - 1));
 
     public static long StampOf(DateTimeOffset time) => (time - DateTimeOffset.UnixEpoch).Ticks * 100;
+
+    public static DateTimeOffset TimeOf(long stamp) => DateTimeOffset.UnixEpoch.AddTicks(stamp / 100);
 
     /// <summary>A stamp that is later than all that this replica has seen, whatever the clocks say.</summary>
     public long NextStamp(DateTimeOffset now) => _clock =

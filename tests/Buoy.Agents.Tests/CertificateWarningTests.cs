@@ -44,6 +44,6 @@ public sealed class CertificateWarningTests
         var warnings = CertificateWarnings.Of(new([], [], []) { Offers = TlsOffer.Write([new([443], [before])]) },
             [TlsOffer.LineOf(TlsOffer.Write([new([443], [next])]))], 100);
         Assert.Equal(text is null ? 0 : 1, warnings.Count);
-        Assert.All(warnings, w => Assert.Matches($"{text}.*buoy apply --undo", w));
+        Assert.All(warnings, w => Assert.Contains(text!, w));
     }
 }

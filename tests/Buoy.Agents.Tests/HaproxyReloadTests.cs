@@ -72,10 +72,10 @@ public sealed class HaproxyReloadTests
         using var bench = new Bench(Balancer, balancers: shared);
         var (told, at) = (Told(bench), Configuration(bench, "good"));
         Assert.Equal(7, Run(bench, "monitor", at).Rc);
-        shared.Installations.Expect("r", withinMs: 800);
+        shared.Installations.Begin("r", limitMs: 800);
         File.WriteAllText(at.Value, "bad");
         bench.Loop.Until(() => told.Count == 1);
-        Assert.Equal((("r", "line 1: bad"), false), (told[0], shared.Installations.IsExpectedOrUnderWay("r")));
+        Assert.Equal((("r", "line 1: bad"), false), (told[0], shared.Installations.IsUnderWay("r")));
     }
 
     [Fact]

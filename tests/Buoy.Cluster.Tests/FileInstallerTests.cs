@@ -82,35 +82,12 @@ public sealed class FileInstallerTests : IDisposable
         Assert.Equal([$"wrote {In("etc/new")}", $"removed {In("etc/old")}"], _log);
     }
 
-    [Theory]
-    [InlineData(1, null, "a.pem has changed since that apply")]
-    [InlineData(0, "n1", "the files on n1 have changed since that apply")]
-    public void LateInstall_OfAnOutdatedVersion_WritesNothing(long newerBy, string? movedOn, string reason)
-    {
-        File.WriteAllText(In("etc/a.pem"), "renewed");
-        File.SetLastWriteTimeUtc(In("etc/a.pem"), DateTime.UnixEpoch);
-        var installer = Installer(Item("etc/a.cfg", "x"), Item("etc/a.pem", "old"));
-        long since = FilePaths.ChangedAt(In("etc/a.pem")) - newerBy;
-        Assert.Contains(reason,
-            Assert.Throws<IOException>(() => FileRollout.InstallUnlessOutdated(installer, since, movedOn)).Message);
-        Assert.Equal(["renewed"], Directory.GetFiles(In("etc")).Select(File.ReadAllText));
-    }
-
-    [Fact]
-    public void Install_NeedsAReload_OnlyForNewContent()
-    {
-        Assert.True(FileRollout.InstallUnlessOutdated(Installer(Item("etc/a", "x")), 0, null).NeedsReload);
-        Assert.False(FileRollout.InstallUnlessOutdated(Installer(Item("etc/a", "x")), 0, "n1").NeedsReload);
-    }
-
     [Fact]
     public void Install_KeepsACopy_OfWhatNoUndoBringsBack()
     {
         Array.ForEach(["served", "edited"], name => File.WriteAllText(In($"etc/{name}"), name));
-        string previous = new FileStore(In("store"))
-            .Save(new FileSet([Item("etc/served", "served"), Item("etc/edited", "served")]).ToBytes());
-        var (_, kept) = FileRollout.InstallUnlessOutdated(
-            Installer(Item("etc/served", "x"), Item("etc/edited", "x")), long.MaxValue, null, previous);
+        string? kept = Installer(Item("etc/served", "x"), Item("etc/edited", "x"))
+            .KeepEdits(item => item.Digest == Item("etc/served", "served").Digest);
         string copy = Assert.Single(Directory.GetFiles(In("store/replaced"), "*", SearchOption.AllDirectories));
         Assert.EndsWith(copy, kept);
         Assert.Equal("edited", File.ReadAllText(copy));
@@ -159,7 +136,7 @@ public sealed class FileInstallerTests : IDisposable
         Content: Encoding.UTF8.GetBytes(text));
 
     private FileInstaller Installer(params FileItem[] items) =>
-        new(new FileSet(items), null, [In("etc")], _local, new FileStore(In("store")), new FileTools(_root))
+        new(new FileSet(items), [In("etc")], _local, new FileStore(In("store")), new FileTools(_root))
         {
             Log = _log.Add,
         };

@@ -90,7 +90,7 @@ public sealed class FileLayoutTests : IDisposable
         Lay(here);
         string before = Tree();
         Assert.NotEmpty(Installer(set).Difference("n2"));
-        Installer(set).Rehearse(new());
+        Installer(set).Rehearse();
         Assert.Equal(before, Tree());
         Installer(set).Install();
         Assert.Empty(Installer(set).Changes);
@@ -98,7 +98,7 @@ public sealed class FileLayoutTests : IDisposable
     }
 
     private FileInstaller Installer(FileSet set) => new(
-        FileSet.Read(set.ToBytes()), null, [$"{_root}/etc"], LocalFiles.None, new FileStore($"{_root}/store"),
+        FileSet.Read(set.ToBytes()), [$"{_root}/etc"], LocalFiles.None, new FileStore($"{_root}/store"),
         new FileTools(_root));
 
     private void Lay(string lines) =>

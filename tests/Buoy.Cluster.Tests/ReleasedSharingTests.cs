@@ -1,5 +1,6 @@
 using System.Text;
 using Buoy.Features.Apply;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Linux.Files;
@@ -28,7 +29,7 @@ public sealed class ReleasedSharingTests
         using var worker = new FileWorker(loop);
         var journal = new ClusterJournal(new ReplicaHub(1), worker, Stored(release, "journal"), Assert.Fail);
         var entry = journal.Find(ClusterJournal.Applied, "lb")!;
-        var applied = SharingJson.Read(entry, SharingJson.Default.AppliedFiles)!;
+        var applied = SharingJson.Read(entry, SharingJson.Default.EarlierApply)!;
         Assert.Equal((version, packed), (applied.Version, applied.Packed));
         Assert.Equal([1u, 2u], applied.Nodes);
         Assert.All(applied.Nodes, node => Assert.Equal(new InstallResult(entry.Stamp, true, null),

@@ -30,7 +30,6 @@ public sealed class NewerFilesTests : IDisposable
         _c.Pass(10);
         Assert.Equal([$"k {expected}"], Lines(1));
         Assert.Equal(["k command"], Lines(0));
-        Assert.Equal(expected != "command", _c.Hubs[0][""].HasEditedObject);
         Assert.Equal(_c[0].State, _c[1].State);
     }
 
@@ -54,7 +53,6 @@ public sealed class NewerFilesTests : IDisposable
         _c[0].Run($"set map {_map} k command");
         Write("second");
         Assert.Equal(["k command"], Lines(1));
-        Assert.False(_c.Hubs[0][""].HasEditedObject);
     }
 
     [Fact]

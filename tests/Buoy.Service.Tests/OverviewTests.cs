@@ -224,7 +224,6 @@ public sealed class OverviewTests
     [InlineData("acme", "buoy report, then systemctl restart buoy", "then restart Buoy's container")]
     [InlineData("scheduler", "with cibadmin", "with buoy cibadmin")]
     [InlineData("file", "On the node with the right files: buoy apply", "the same manifest")]
-    [InlineData("outside", "Copy /f yourself", "the same manifest")]
     [InlineData("unloaded", "buoy apply", "On b: buoy reload")]
     [InlineData("runtime", ": crm resource reload lb", ": buoy crm resource reload lb")]
     public void Advice_OnAMachineAndInAPod_NamesWhatIsThere(string trouble, string onMachine, string inPod)
@@ -295,8 +294,7 @@ public sealed class OverviewTests
             "link" => Pair with { Links = [new(1, "udp", "", [new(2, "disconnected")])] },
             "conflict" => Pair with { Conflicts = [new("1", "ip", false, "b", "root", 0)] },
             "acme" or "scheduler" => Pair with { Faults = [new("b", trouble, 1, 0, "why") { IsOff = true }] },
-            "file" or "outside" =>
-                Pair with { Sharing = new([], 1, [file with { IsOutside = trouble != "file" }], []) },
+            "file" => Pair with { Sharing = new([], 1, [file], []) },
             "unloaded" or "runtime" => Pair with { Sharing = new([], 1, [], [new("lb", "b", trouble, "")]) },
             _ => Pair,
         };

@@ -165,12 +165,13 @@ class Pair:
     resources = RESOURCES
 
     def __init__(self, switch: Switch, files: Mapping[str, str], token: int = 1000, encrypted: bool = True,
-                 count: int = 2) -> None:
+                 count: int = 2, before: Callable[[Node], object] = lambda _: None) -> None:
         self.switch, self.nodes = switch, [Node(switch, number, files) for number in range(1, count + 1)]
         conf = stack.corosync_conf({n.name: n.address for n in self.nodes}, f"token: {token}", encrypted=encrypted)
         for node in self.nodes:
             node.write(stack.COROSYNC_CONF, conf)
             node.write(stack.AUTHKEY, bytes(range(256)), 0o400)
+            before(node)
             node.start_daemon()
         until("all nodes are members", lambda: all(self.members(n) == count for n in self.nodes))
         self.nodes[0].buoy("crm", "configure", text=self.resources)

@@ -142,7 +142,7 @@ class TwoSites(Site):
         for node in self.nodes:
             node.write(CA, authority.root().read_text())
         self.put(self.files)
-        self.active.shell(f"buoy apply && buoy probe add https://{WWW}/ --ca {CA}")
+        self.active.shell(f"buoy apply --force && buoy probe add https://{WWW}/ --ca {CA}")
         threading.Thread(target=self._visit_all, daemon=True).start()
         require(30, lambda: self.sent >= 3 * len(MIX), "the clients have sent their requests")
         self.await_ok()

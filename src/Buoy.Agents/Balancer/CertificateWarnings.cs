@@ -27,8 +27,26 @@ public static class CertificateWarnings
         var next = TlsOffer.Read(listed);
         var warnings = Flaws(CertificatesOf(before), CertificatesOf(next), now)
             .Concat(before.SelectMany(listener => LostNames(listener, next, now)));
-        return ReloadWarnings.Limited(MaxNamed, warnings.Select(static w => $"{w}; to go back: buoy apply --undo"),
-            "more warnings about certificates");
+        return ReloadWarnings.Limited(MaxNamed, warnings, "more warnings about certificates");
+    }
+
+    /// <summary>Returns those of the warnings that mean that a name loses the valid certificate that it has.</summary>
+    public static List<string> Losses(Inventory? running, IEnumerable<string> output, long now)
+    {
+        if (running is not { Offers.Length: > 0 } || TlsOffer.ListedIn(output) is not { Length: > 0 } listed)
+        {
+            return [];
+        }
+
+        var before = TlsOffer.Read(running.Offers);
+        var next = TlsOffer.Read(listed);
+        var served = CertificatesOf(before);
+        var valid = served.Where(c => c.NotBefore <= now && now <= c.NotAfter && c.Chain != ChainKind.SelfSigned)
+            .SelectMany(static c => c.Names).ToHashSet();
+        var successors = CertificatesOf(next).FindAll(c => c.Names.Any(valid.Contains));
+        var losses = Flaws(served, successors, now)
+            .Concat(before.SelectMany(listener => LostNames(listener, next, now)));
+        return ReloadWarnings.Limited(MaxNamed, losses, "more names lose their certificate");
     }
 
     /// <summary>

@@ -9,14 +9,8 @@ namespace Buoy.Agents.Balancer;
 /// </summary>
 public sealed class Installations
 {
-    private readonly Dictionary<string, long> _until = [], _expectedUntil = [];
+    private readonly Dictionary<string, long> _until = [];
     private readonly HashSet<string> _checked = [];
-
-    /// <summary>
-    /// Records that an apply is checking the files, and may install them within this time. A time of 0 means that it
-    /// will not.
-    /// </summary>
-    public void Expect(string resource, int withinMs) => _expectedUntil[resource] = EventLoop.Now + withinMs;
 
     /// <param name="limitMs">
     /// A time limit, so that an installation that never finishes does not block the checks forever.
@@ -24,7 +18,6 @@ public sealed class Installations
     public void Begin(string resource, int limitMs)
     {
         _until[resource] = EventLoop.Now + limitMs;
-        _expectedUntil.Remove(resource);
         _checked.Remove(resource);
     }
 
@@ -34,9 +27,6 @@ public sealed class Installations
     public void End(string resource) => _until.Remove(resource);
 
     public bool IsUnderWay(string resource) => EventLoop.Now < _until.GetValueOrDefault(resource);
-
-    public bool IsExpectedOrUnderWay(string resource) =>
-        EventLoop.Now < _expectedUntil.GetValueOrDefault(resource) || IsUnderWay(resource);
 
     public bool IsChecked(string resource) => IsUnderWay(resource) && _checked.Contains(resource);
 }

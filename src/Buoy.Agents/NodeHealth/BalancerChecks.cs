@@ -16,8 +16,7 @@ internal sealed class BalancerChecks(AddressNode node)
     private readonly HashSet<string> _reachedAsStandby = [];
     private long _standbyFrom;
 
-    /// <inheritdoc cref="NodeHealthTracker.SetLoaded"/>
-    public void NoteFiles(string resource, string? digest) => node.Health.SetLoaded(resource, digest);
+    public void NoteProcess(string resource, bool runs) => node.Health.SetRunning(resource, runs);
 
     public void Note(string resource, Frame frame, bool isActive)
     {

@@ -5,9 +5,6 @@ namespace Buoy.Agents.NodeHealth;
 /// <summary>What the daemon knows of one balancer process.</summary>
 public sealed class RunningBalancer
 {
-    /// <summary>The digest of the files that it has loaded, or an empty string while that is unknown.</summary>
-    public string Digest { get; set; } = "";
-
     /// <summary>The ports of its binds, or null if it does not count its clients.</summary>
     public IReadOnlySet<int>? Ports { get; set; }
 

@@ -258,7 +258,7 @@ public static class BalancerProgram
             // removed from the configuration.
             Export = line.MasterWorker && role is null ? null : Environment.SetEnvironmentVariable,
         };
-        string? servedTree = Environment.GetEnvironmentVariable(StartTolerance.ServedTreeVariable);
+        string? servedTree = Environment.GetEnvironmentVariable(ReferencedFiles.ServedVariable);
         return new(IsRunByCluster, options.RefusesDamagedPem, servedTree, line.Files, options);
     }
 

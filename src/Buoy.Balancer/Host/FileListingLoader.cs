@@ -1,3 +1,4 @@
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Linux.Files;
 
@@ -7,6 +8,19 @@ namespace Buoy.Balancer.Host;
 internal static class FileListingLoader
 {
     public static LoadResult Run(IReadOnlyList<string> paths, LoadOptions options)
+    {
+        try
+        {
+            return Load(paths, options);
+        }
+        catch (IOException e)
+        {
+            // The disk is no substitute, because it may have an edit that was refused.
+            return new(null, [new(Severity.Alert, $"the committed files cannot be read: {e.Message}")]);
+        }
+    }
+
+    private static LoadResult Load(IReadOnlyList<string> paths, LoadOptions options)
     {
         string? staging = Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable);
         if (Environment.GetEnvironmentVariable(ReferencedFiles.ListVariable) is not { Length: > 0 } target)
@@ -18,9 +32,10 @@ internal static class FileListingLoader
         var loaded = ReferencedFiles.Record(list, staging, () => ConfigurationLoader.Load(paths, options));
 
         // ACME replicates its certificates itself, and /dev/null has no content to watch.
-        foreach (string path in (loaded.Config?.Acme ?? []).Select(static c => c.File).Append("/dev/null"))
+        list.Live.UnionWith((loaded.Config?.Acme ?? []).Select(static c => Path.GetFullPath(c.File)));
+        foreach (string path in list.Live.Append("/dev/null"))
         {
-            list.Remove(Path.GetFullPath(path));
+            list.Remove(path);
         }
 
         try

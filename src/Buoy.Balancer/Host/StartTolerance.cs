@@ -9,16 +9,15 @@ namespace Buoy.Balancer.Host;
 
 /// <summary>
 /// Decides which names and <c>bind</c> addresses may be missing. A cluster's start does without any of them, because a
-/// revision must always start. The check of a commit does without those that the served revision has too, so that they
-/// block no other change. Every other run does without none, as HAProxy.
+/// revision must always start. The check of a commit does without the servers' names and the addresses that the served
+/// revision has too, so that they block no other change. A name in a rule must resolve there, or a moment without DNS
+/// would change what the rule does. Every other run does without none, as HAProxy.
 /// </summary>
 /// <param name="isCheckOfCommit">Whether what is new must exist.</param>
-/// <param name="servedTree">A staging tree with the files of the served revision, or null if there is none.</param>
+/// <param name="servedTree">The tree with the files of the served revision, or null if there is none.</param>
 internal sealed class StartTolerance(
     bool isRunByCluster, bool isCheckOfCommit, string? servedTree, IReadOnlyList<string> files, LoadOptions options)
 {
-    public const string ServedTreeVariable = "BUOY_SERVED_TREE";
-
     /// <summary>The options for the load whose result goes to <see cref="Judge"/>.</summary>
     public LoadOptions Options => options with { SurvivesMissingNames = ToleratesAll || HasServed };
 
@@ -31,8 +30,7 @@ internal sealed class StartTolerance(
         files, Options with { RefusesDamagedPem = false, SurvivesMistakes = true, Export = null }));
 
     private HashSet<string> ServedNames => field ??= new(
-        Served.AskedNames.Concat(Served.Config?.Servers.Select(static s => s.Host) ?? []),
-        StringComparer.OrdinalIgnoreCase);
+        Served.Config?.Servers.Select(static s => s.Host) ?? [], StringComparer.OrdinalIgnoreCase);
 
     private IEnumerable<ListenerConfig> ServedListeners =>
         Served.Config is { } config ? StartCheck.OtherListeners(config).Concat(config.Binds) : [];
@@ -90,7 +88,7 @@ internal sealed class StartTolerance(
     private Diagnostic MessageFor(string name, SourcePlace place)
     {
         string text = $"config : parsing [{place}] : could not resolve address '{name}'";
-        if (!MayLack(name))
+        if (!ToleratesAll)
         {
             return new(Severity.Alert, $"{text}.");
         }

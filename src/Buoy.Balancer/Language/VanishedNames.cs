@@ -28,9 +28,6 @@ internal sealed class VanishedNames(Func<SourcePlace> place)
 
     private long _waitedMs;
 
-    /// <summary>Every name that was looked up.</summary>
-    public HashSet<string> Asked { get; } = new(StringComparer.OrdinalIgnoreCase);
-
     public List<(string Name, SourcePlace Place)> Missing { get; } = [];
 
     public static bool IsStandIn(IPAddress? address) =>
@@ -42,7 +39,6 @@ internal sealed class VanishedNames(Func<SourcePlace> place)
 
     public IPAddress[] Resolve(string name, AddressFamily family, Func<IPAddress[]> lookup)
     {
-        Asked.Add(name);
         long began = Environment.TickCount64;
         var found = Threads.Run("names", () => OrNone(lookup));
         bool hasEnded = Task.WaitAny([found], (int)Math.Max(MinWaitMs, PatienceMs - _waitedMs)) == 0;

@@ -93,7 +93,7 @@ public sealed class ConfigurationLoader
         NameLookup.Vanished = options.SurvivesMissingNames ? names : null;
         try
         {
-            return LoadAll(paths, options) with { AskedNames = names.Asked, MissingNames = names.Missing };
+            return LoadAll(paths, options) with { MissingNames = names.Missing };
         }
         catch (LimitException e)
         {

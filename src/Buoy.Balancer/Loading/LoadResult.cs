@@ -11,9 +11,6 @@ public sealed record LoadResult(BalancerConfig? Config, IReadOnlyList<Diagnostic
     /// <summary>Were there warnings?</summary>
     public bool HasWarnings => Diagnostics.Any(d => d.Severity == Severity.Warning);
 
-    /// <summary>With <see cref="LoadOptions.SurvivesMissingNames"/>, the names that the parser has looked up.</summary>
-    public IReadOnlyCollection<string> AskedNames { get; init; } = [];
-
-    /// <summary>Those of them that have no address.</summary>
+    /// <summary>The names that were looked up, and have no address.</summary>
     public IReadOnlyList<(string Name, SourcePlace Place)> MissingNames { get; init; } = [];
 }

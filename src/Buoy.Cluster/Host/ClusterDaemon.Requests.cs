@@ -78,8 +78,12 @@ public sealed partial class ClusterDaemon
         report = report.WithCounters([new("loop.longest-turn-ms", _loop.MaxTurnMs)]) with
         {
             Faults = [.. _faults.Reports],
-            Conflicts = [.. _controller.Conflicts.Select(static c =>
-                new ConflictReport(c.Id, c.Subject, c.Xml == "", c.Change.Node, c.Change.User, c.Change.At))],
+            Conflicts =
+            [
+                .. _controller.Conflicts.Select(static c =>
+                    new ConflictReport(c.Id, c.Subject, c.Xml == "", c.Change.Node, c.Change.User, c.Change.At)),
+                .. report.Conflicts ?? [],
+            ],
         };
 
         // The fencing previews use the scheduler's reading of the CIB. If that fails, the status reports it anyway.

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
@@ -19,15 +18,11 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
     /// <summary>Puts a question to the operator, and returns the reply. Null without a terminal.</summary>
     public Func<string, string?>? Ask { get; init; }
 
+    public static string User => Environment.GetEnvironmentVariable("SUDO_USER") ?? Environment.UserName;
+
     public void Run(ApplyRequest request)
     {
-        var cib = new LiveCibSource(daemon).Query();
-        request = request with
-        {
-            NeedsConsent = request.NeedsConsent && ClusterProperties.ConfirmsApplies(cib.Root),
-            User = Environment.GetEnvironmentVariable("SUDO_USER") ?? Environment.UserName,
-            ExpectedAddresses = request.IsForced ? null : ExpectedAddresses(cib),
-        };
+        request = request with { User = User };
         var end = Follow(request);
         if (end.MayRetry)
         {
@@ -99,27 +94,5 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
         {
             // A warning that cannot be written must not change the exit status.
         }
-    }
-
-    /// <summary>
-    /// The addresses that some resource may bring at a failover, and those that the active balancer has bound already.
-    /// An old mistake must not block the renewal of a certificate.
-    /// </summary>
-    private List<string> ExpectedAddresses(CibDocument cib)
-    {
-        var ring = daemon.Membership();
-        var view = new Service.StatusView(cib, DateTimeOffset.Now);
-        var managed = from resource in new CibResources(cib.Root).Primitives
-                      from parameter in resource.Parameters.SelectMany(static values => values)
-                      from word in parameter.Value.Split(' ', '/')
-                      where IPAddress.IsValid(word)
-                      select $"{IPAddress.Parse(word)}";
-        var bound = from node in ring.Evidence ?? []
-                    from balancer in node.Balancers
-                    where ResourceQueries.NodesOf(view, balancer.Resource).Contains(node.Node)
-                    from bind in balancer.Binds ?? []
-                    select bind.Address;
-        return [.. managed.Except(ring.Members.SelectMany(static m => m.Addresses)).Union(bound)
-            .Except([$"{IPAddress.Any}", $"{IPAddress.IPv6Any}"])];
     }
 }

@@ -18,18 +18,18 @@ internal static class ApplyCommand
     public static Command Apply()
     {
         var resource = Resource();
-        var undo = new Option<bool>("--undo") { Description = "return to the revision that served before this one" };
+        var undo = new Option<bool>("--undo") { Description = "take the last change of the configuration back" };
         var revision = Revision("return to this revision; buoy revisions lists them");
         var force = new Option<bool>("--force")
         {
-            Description = "keep a change that fails a probe, replace newer files and edits, and accept files that "
-                + "only the active node can load",
+            Description = "keep a change that does harm, replace newer files, and accept files that only the active "
+                + "node can load",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "show, validate and try, but change nothing" };
-        var yes = new Option<bool>("--yes", "-y") { Description = "do not ask, despite apply-confirm" };
+        var yes = new Option<bool>("--yes", "-y") { Description = "agree to the differences that the trial shows" };
         var root = new Command("apply", "Makes this node's haproxy.cfg, and the files that it names, those of all "
             + "nodes. It shows the difference, validates on every node, tries the change on recent requests, and "
-            + "loads everywhere or nowhere. No request fails. If the change makes a probe fail, all nodes go back.")
+            + "loads everywhere or nowhere. No request fails. If the change does harm, all nodes go back.")
         {
             resource, undo, revision, force, dryRun, yes,
         };

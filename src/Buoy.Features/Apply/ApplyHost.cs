@@ -1,13 +1,16 @@
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Catalog;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
+using Buoy.Replication;
 
 namespace Buoy.Features.Apply;
 
-/// <summary>What the applies need to know of the cluster besides the journal.</summary>
+/// <summary>What the commits need to know of the cluster besides the journal.</summary>
 /// <param name="Nodes">The ids of all configured nodes.</param>
 /// <param name="Members">The ids of the ring's present members.</param>
 internal sealed record ClusterState(IReadOnlyList<uint> Nodes, IReadOnlyList<uint> Members, bool HasQuorum);
@@ -15,61 +18,88 @@ internal sealed record ClusterState(IReadOnlyList<uint> Nodes, IReadOnlyList<uin
 /// <summary>
 /// Runs the <see cref="ApplyCoordinator"/> of one resource: it gathers the facts, and carries the effects out.
 /// </summary>
-internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, string name)
+internal sealed class ApplyHost
 {
     /// <summary>
     /// A probe's report can lag 25 s behind an outage, so a younger revision has not proved anything.
     /// </summary>
     private static readonly TimeSpan ProvingTime = TimeSpan.FromSeconds(30);
 
-    private const int ClockToleranceSeconds = 5;
+    private const int ClockToleranceSeconds = 5, MaxReportedRefusals = 5;
 
+    private readonly ApplyServices _services;
+    private readonly string _name;
+    private readonly CommitLog _log;
     private readonly ApplyClients _clients = new();
+    private readonly FirstCommit _first;
     private bool _isTickPosted;
+
+    public ApplyHost(ApplyServices services, string name, IAgentExecutor executor)
+    {
+        _services = services;
+        _name = name;
+        _log = services.LogOf(name);
+        Rollout = new FileRollout(services, executor, name)
+        {
+            MayInstall = () =>
+                Facts() is { Rival: null } facts && !ApplyJudge.MustMeasureFirst(facts, services.Hub.Self),
+        };
+        Keeper = new RevisionKeeper(services, _log, name);
+        _first = new FirstCommit(services, Rollout, name, Facts);
+    }
 
     public required Func<ClusterState> Cluster { get; init; }
 
-    /// <summary>Whether an apply of another resource awaits its verdict.</summary>
+    /// <summary>Whether a commit of another resource awaits its verdict.</summary>
     public required Func<bool> IsOtherOpen { get; init; }
+
+    /// <summary>Returns null once the resource is deleted.</summary>
+    public required Func<BalancerSetup?> Setup { get; init; }
 
     public required FailureOnsets Failures { get; init; }
 
     public required IApplyTrial Trial { get; init; }
 
-    /// <summary>Runs one of the steps of <see cref="FileCommand"/>.</summary>
-    public required Action<string, FileRequest, Action<List<FileResponse>>> RunStep { get; init; }
+    public required FileSteps Steps { get; init; }
+
+    public FileRollout Rollout { get; }
+
+    public RevisionKeeper Keeper { get; }
+
+    /// <summary>A commit awaits its verdict, and can get it in this partition.</summary>
+    public bool IsOpen => _log.AwaitsVerdict && MayServe(Cluster());
+
+    public RevisionReport Report => new(_name, _log.Revisions.All)
+    {
+        Suspicion = Suspicion,
+        LostRenewals = LostRenewals,
+        Refusals =
+        [
+            .. _log.Refusals.All.Where(IsNews).Take(MaxReportedRefusals).Select(static refusal => new RefusalReport(
+                Journal.TimeOf(refusal.Id), refusal.How, refusal.Reason, refusal.Kind == RefusalCause.WentBack)),
+        ],
+    };
 
     /// <summary>It is made at its first use, when the hub knows this node's id.</summary>
-    private ApplyCoordinator Coordinator => field ??= new(services.Hub.Self);
+    private ApplyCoordinator Coordinator => field ??= new(_services.Hub.Self);
 
-    /// <summary>An apply awaits its verdict, and can get it in this partition.</summary>
-    public bool IsOpen => services.Applied(name)?.Run is not null && Verdict() is null && MayServe(Cluster());
+    private IReadOnlyList<CertificateRenewal> LostRenewals =>
+        _services.Journal.Read(SharingJson.Default.ListCertificateRenewal, ClusterJournal.Renewals, _name) ?? [];
 
-    public RevisionRecorder Revisions { get; } = new(services, name);
-
-    /// <inheritdoc cref="ApplyJudge.MustMeasureFirst"/>
-    public bool MustMeasureFirst => ApplyJudge.MustMeasureFirst(Facts(), services.Hub.Self);
-
-    public IReadOnlyList<CertificateRenewal> LostRenewals =>
-        services.Journal.Read(SharingJson.Default.ListCertificateRenewal, ClusterJournal.Renewals, name) ?? [];
-
-    /// <inheritdoc cref="RevisionReport.RefusedAt"/>
-    public DateTimeOffset? RefusedAt => services.Applied(name)?.Run is { Failure.IsBeforeLoad: true } run
-        ? DateTimeOffset.UnixEpoch.AddTicks(run.Id / TimeSpan.NanosecondsPerTick) : null;
-
-    public RevisionSuspicion? Suspicion
+    private RevisionSuspicion? Suspicion
     {
         get
         {
-            var list = Revisions.List;
+            var list = _log.Revisions;
             if (list.Suspect(Failures.All) is not { } suspicion)
             {
                 return null;
             }
 
-            bool undoFollowsList = list.HasLoadAfter(services.AppliedStamp(name))
-                || services.Applied(name)?.Run is { IsRecorded: true, Failure: null };
-            return suspicion with { IsUndo = undoFollowsList && list.UndoTarget?.Number == suspicion.WayBack };
+            var undone = list.LastChange;
+            bool isUndo = undone?.Id == suspicion.Suspect.Id && list.Before(undone)?.Number == suspicion.WayBack
+                && !_log.Refusals.All.Any(refusal => refusal.Id > undone.Id);
+            return suspicion with { IsUndo = isUndo };
         }
     }
 
@@ -83,19 +113,52 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
             return isKnown;
         }
 
-        long id = services.Journal.NextStamp();
+        long id = _services.Journal.NextStamp();
         _clients.Add(id);
         _clients.Await(id, respond);
-        Handle(new ApplyRequested(id, request with { Resource = name }));
+        Handle(new ApplyRequested(id, request with { Resource = _name }));
         return true;
     }
 
-    /// <summary>Called once a second.</summary>
+    /// <summary>Carries a request through for a part of the daemon, which gets all output at the end.</summary>
+    public void Run(ApplyRequest request, Action<IReadOnlyList<ApplyOutput>, ApplyEnd> done)
+    {
+        List<ApplyOutput> output = [];
+        void OnProgress(ApplyProgress progress)
+        {
+            output.AddRange(progress.Output);
+            if (progress.End is { } end)
+            {
+                _services.Worker.Post(() => done(output, end));
+                return;
+            }
+
+            _clients.Await(progress.Id, OnProgress);
+        }
+
+        Request(request, OnProgress);
+    }
+
+    /// <summary>Called once a second, and after each start of a balancer.</summary>
     public void Observe(BalancerSetup setup)
     {
-        Revisions.Observe(setup);
-        Revisions.StoreNext(setup);
-        RateRevision();
+        _first.Observe(setup);
+        Rollout.Follow(setup);
+        if (!_services.Context.Installations.IsUnderWay(setup.Resource))
+        {
+            Keeper.StoreNext();
+        }
+
+        RateRevision(setup);
+    }
+
+    /// <summary>Makes a revision of the resource's earlier name its head.</summary>
+    public void Adopt(Revision revision)
+    {
+        if (Setup() is { } setup)
+        {
+            _log.Publish(new NextCommit(Facts(), _services.Hub.Self).Adopt(revision, setup.ConfigurationKey));
+        }
     }
 
     /// <summary>Called once a second, also after the resource was deleted, because a command may still wait.</summary>
@@ -114,17 +177,40 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
         }
 
         _isTickPosted = true;
-        services.Worker.Post(() =>
+        _services.Worker.Post(() =>
         {
             _isTickPosted = false;
             Tick();
         });
     }
 
+    public ApplyFacts Facts()
+    {
+        var cluster = Cluster();
+        var online = _services.Online.ToList();
+        var served = Setup() is { } setup && _services.IsStarted(setup) ? Rollout.Served : null;
+        return _log.Facts(online) with
+        {
+            Nodes = [.. cluster.Nodes.Union(online)],
+            Members = cluster.Members,
+            Offline = [.. cluster.Nodes.Except(online).Select(_services.NameOf)],
+            IsCatchingUp = _services.Hub.IsCatchingUp,
+            HasQuorum = cluster.HasQuorum,
+            MayServe = MayServe(cluster),
+            IsOtherOpen = IsOtherOpen(),
+            Served = served is null ? null : new(
+                _services.Trees.Pointers[_name]?.Commit ?? 0, served.Files.Version, served.Files.Content, served.Name),
+        };
+    }
+
+    /// <summary>An operator who applies sees a mistake or a question. Nobody may see those of a reload.</summary>
+    private static bool IsNews(Refusal refusal) =>
+        refusal.How == RevisionCause.Reload || refusal.Kind is RefusalCause.Harm or RefusalCause.WentBack;
+
     private void Tick()
     {
-        bool isSettled = services.Applied(name)?.Run is null
-            || (Verdict() is not null && rollout.ResultOf(name, services.Hub.Self) is not null);
+        bool isSettled = _log.Head is null || (!_log.AwaitsVerdict && _log.ResultOf(_services.Hub.Self) is not null
+            && CommitMerge.RivalIn(_log.Commits) is null);
         if (!isSettled || Coordinator.HasRequests)
         {
             Handle(new ApplyTick());
@@ -138,31 +224,43 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
     }
 
     /// <summary>The result of a step always comes in a later turn, so the coordinator is never entered twice.</summary>
-    private void Post(ApplyEvent e) => services.Worker.Post(() => Handle(e));
+    private void Post(ApplyEvent e) => _services.Worker.Post(() => Handle(e));
 
     private void CarryOut(ApplyEffect effect)
     {
+        var setup = Setup();
+        string deleted = $"the resource {_name} has been deleted";
         switch (effect)
         {
+            case PackFiles pack when setup is not null:
+                Steps.Pack(setup, pack, files => Post(new FilesPacked(pack.Id, files)));
+                break;
+            case ComposeFiles compose when setup is not null:
+                Steps.Compose(setup, compose, files => Post(new FilesPacked(compose.Id, files)));
+                break;
             case PackFiles pack:
-                RunStep(FileCommand.Pack, pack.Request, responses => Post(new FilesPacked(pack.Id, responses[0])));
+                Post(new FilesPacked(pack.Id, new(deleted)));
+                break;
+            case ComposeFiles compose:
+                Post(new FilesPacked(compose.Id, new(deleted)));
                 break;
             case StageFiles stage:
-                var began = DateTimeOffset.UtcNow;
-                RunStep(FileCommand.Stage, stage.Request, responses =>
-                    Post(new FilesStaged(stage.Id, responses.ConvertAll(r => WithClockWarning(r, began)))));
+                Stage(stage);
                 break;
             case MeasureBaseline measure:
-                RunTrial(trial => trial.Measure(name), baseline => new BaselineMeasured(measure.Token, baseline));
+                RunTrial(trial => trial.Measure(_name), baseline => new BaselineMeasured(measure.Token, baseline));
                 break;
             case JudgeFiles judge:
-                RunTrial(trial => trial.Judge(name, judge.Baseline), result => new FilesJudged(judge.Stamp, result));
+                RunTrial(trial => trial.Judge(_name, judge.Baseline), result => new FilesJudged(judge.Stamp, result));
                 break;
             case CommitFiles commit:
-                Commit(commit.Applied);
+                Commit(commit.Commit);
                 break;
             case PublishVerdict publish:
                 Publish(publish.Verdict);
+                break;
+            case PublishRefusal { Refusal: var refusal }:
+                _log.Publish(refusal with { Reason = BalancerMessages.WithoutQuotedWords(refusal.Reason) });
                 break;
             case PrintOutput print:
                 _clients.Print(print.Id, print.Output);
@@ -171,6 +269,25 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
                 _clients.Finish(finish.Id, finish.End);
                 break;
         }
+    }
+
+    private void Stage(StageFiles stage)
+    {
+        // A member that has not exchanged its journal yet would miss the stage.
+        if (Cluster().Members.Except(_services.Online).Select(_services.NameOf).FirstOrDefault() is { } joining)
+        {
+            var refusal = new FileResponse(joining, "it has only just joined; try again")
+            {
+                TakesCommits = true,
+                IsInterrupted = true,
+            };
+            Post(new FilesStaged(stage.Id, [refusal]));
+            return;
+        }
+
+        var began = DateTimeOffset.UtcNow;
+        _services.Exchange.Ask(FileCommand.Stage, stage.Request with { Resource = _name },
+            responses => Post(new FilesStaged(stage.Id, responses.ConvertAll(r => WithClockWarning(r, began)))));
     }
 
     /// <summary>
@@ -189,68 +306,61 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
             catch (Exception e)
             {
                 // Whatever goes wrong in a trial, it must not end the daemon.
-                services.Worker.Post(() => services.Warn($"the trial of an apply of {name} has failed: {e.Message}"));
+                _services.Worker.Post(() =>
+                    _services.Warn($"the trial of an apply of {_name} has failed: {e.Message}"));
             }
 
             Post(toEvent(result));
         });
     }
 
-    private void Commit(AppliedFiles applied)
+    private void Commit(Commit commit)
     {
-        if (applied.Run is { Failure.FailedUrls.Count: > 0 } run && Revisions.List.Current?.Content == run.Content)
-        {
-            Revisions.Publish(Revisions.List.Current with { Probes = ProbeVerdict.Failed });
-        }
-
-        if (applied.Run is { Failure: not null, Renewals: [_, ..] renewals })
+        if (commit.Run is { Failure: not null, Renewals: [_, ..] renewals })
         {
             long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
             List<CertificateRenewal> lost =
                 [.. renewals.Concat(LostRenewals).Where(r => r.NotAfter > now).DistinctBy(static r => r.File)];
-            services.Journal.Put(JsonSerializer.SerializeToUtf8Bytes(lost, SharingJson.Default.ListCertificateRenewal),
-                ClusterJournal.Renewals, name);
+            _services.Journal.Put(JsonSerializer.SerializeToUtf8Bytes(lost, SharingJson.Default.ListCertificateRenewal),
+                ClusterJournal.Renewals, _name);
         }
 
-        services.Journal.Put(JsonSerializer.SerializeToUtf8Bytes(applied, SharingJson.Default.AppliedFiles),
-            ClusterJournal.Applied, name);
+        _log.Publish(commit);
     }
 
     private void Publish(ApplyVerdict verdict)
     {
-        var run = services.Applied(name)!.Run!;
-        if (Revisions.List.Current is { } current && IsLoadedBy(current, run))
+        var head = _log.Head!;
+        if (_log.Revisions.Current is { } current && current.Content == head.Content)
         {
-            Revisions.Publish(current with { Probes = verdict.Probes, IsGood = verdict.Probes == ProbeVerdict.Passed });
+            _log.Publish(current with { Probes = verdict.Probes, IsGood = verdict.Probes == ProbeVerdict.Passed });
         }
 
         // The command may be gone, and then only the log tells why the files went back.
         if (verdict.Error is { } error)
         {
-            services.Warn($"an apply of {name} has failed: {error.Replace("\n", "; ")}");
+            string what = head.Run!.How == RevisionCause.Apply ? "an apply" : $"the {head.Run.How}";
+            _services.Warn($"{what} of {_name} has failed: {error.Replace("\n", "; ")}");
         }
 
-        services.Journal.Put(JsonSerializer.SerializeToUtf8Bytes(verdict, SharingJson.Default.ApplyVerdict),
-            ClusterJournal.Verdict, name, $"{services.Hub.Self}");
+        _log.Publish(verdict);
     }
 
-    private static bool IsLoadedBy(Revision revision, ApplyRun run) =>
-        run.Failure is null ? revision.Content == run.Content : revision.How == RevisionCause.Rollback;
-
-    /// <summary>
-    /// A reload has no trial, so the regular probes and the clients show whether its revision is good.
-    /// </summary>
-    private void RateRevision()
+    /// <summary>A commit's probes run only once, so the regular ones and the clients show whether it is good.</summary>
+    private void RateRevision(BalancerSetup setup)
     {
-        // The current revision may be a later one that has not repaired the failure.
-        if (Revisions.Served is not null && Suspicion is { } suspicion)
+        if (!_services.IsStarted(setup) || _log.Revisions.Current is not { } current)
         {
-            Revisions.Publish(suspicion.Suspect with { WasSuspect = true });
-            Revisions.Publish(Revisions.List.Current! with { WasSuspect = true });
+            return;
         }
 
-        if (Revisions.List.Current is not { } current || Revisions.Served?.Content != current.Content
-            || DateTimeOffset.UtcNow - current.At < ProvingTime)
+        // The current revision may be a later one that has not repaired the failure.
+        if (Suspicion is { } suspicion)
+        {
+            _log.Publish(suspicion.Suspect with { WasSuspect = true }, current with { WasSuspect = true });
+        }
+
+        if (Rollout.Served?.Files.Content != current.Content || DateTimeOffset.UtcNow - current.At < ProvingTime)
         {
             return;
         }
@@ -260,42 +370,12 @@ internal sealed class ApplyHost(ApplyServices services, FileRollout rollout, str
         {
             // An outage of the servers long after the load says nothing against a good revision.
             bool isUnrelated = current.IsGood && Failures.Probes == ProbeVerdict.Failed;
-            Revisions.Publish(
-                current with { Probes = isUnrelated ? current.Probes : Failures.Probes, IsGood = isGood });
+            _log.Publish(current with { Probes = isUnrelated ? current.Probes : Failures.Probes, IsGood = isGood });
         }
     }
 
-    private ApplyVerdict? Verdict()
-    {
-        long stamp = services.AppliedStamp(name);
-        return services.Journal.ReadAll(SharingJson.Default.ApplyVerdict, ClusterJournal.Verdict, name)
-            .FirstOrDefault(verdict => verdict.Applied == stamp);
-    }
-
     private bool MayServe(ClusterState cluster) =>
-        cluster.HasQuorum || services.Context.RosterOf(name).Coordinator is not null;
-
-    private ApplyFacts Facts()
-    {
-        var applied = services.Applied(name);
-        var cluster = Cluster();
-        var online = services.Online.ToList();
-        var results = online.Where(node => applied?.Nodes.Contains(node) == true)
-            .Select(node => new NodeResult(node, services.NameOf(node), rollout.ResultOf(name, node)));
-        return new(applied, services.AppliedStamp(name), Verdict(), [.. results], Revisions.List)
-        {
-            Nodes = [.. cluster.Nodes.Union(online)],
-            Members = cluster.Members,
-            Offline = [.. cluster.Nodes.Except(online).Select(services.NameOf)],
-            IsCatchingUp = services.Hub.IsCatchingUp,
-            MayServe = MayServe(cluster),
-            IsOtherOpen = IsOtherOpen(),
-            Served = Revisions.Served,
-            InEffect = rollout.InEffect(name),
-            HasFailed = rollout.HasFailed(name),
-            Suspicion = Suspicion,
-        };
-    }
+        cluster.HasQuorum || _services.Context.RosterOf(_name).Coordinator is not null;
 
     private static FileResponse WithClockWarning(FileResponse response, DateTimeOffset began)
     {

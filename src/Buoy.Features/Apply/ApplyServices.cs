@@ -1,26 +1,44 @@
+using System.Collections.Concurrent;
 using Buoy.Agents;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Apply.Trees;
 using Buoy.Linux;
 using Buoy.Replication;
 
 namespace Buoy.Features.Apply;
 
-/// <summary>The parts of the daemon that the applies and revisions of all resources work with.</summary>
+/// <summary>The parts of the daemon that the commits and revisions of all resources work with.</summary>
 internal sealed record ApplyServices(
     EventLoop Loop, BalancerContext Context, ClusterJournal Journal, FileWorker Worker, FileStore Store,
     FileExchange Exchange)
 {
+    private readonly ConcurrentDictionary<string, DiskNotes> _notes = [];
+    private readonly Dictionary<string, CommitLog> _logs = [];
+
+    public required TreeStore Trees { get; init; }
+
+    public required FileTools Tools { get; init; }
+
     public required Func<uint, string> NameOf { get; init; }
 
     public required Func<BalancerSetup?, LocalFiles> LocalFilesOf { get; init; }
 
+    /// <summary>Returns the files and directories in which a commit may write on this node.</summary>
+    public required Func<List<string>> Writable { get; init; }
+
     public required Action<string> Warn { get; init; }
+
+    /// <summary>Logs a change of a file on the disk. Any thread may call it.</summary>
+    public required Action<string> LogWrite { get; init; }
 
     /// <summary>The hub learns this only with its first message, which a node that is alone never gets.</summary>
     public required Func<bool> IsRingEncrypted { get; init; }
 
     /// <summary>Removes from the store what nothing names any more.</summary>
     public required Action Prune { get; init; }
+
+    /// <summary>A pod gets its files from outside, so each of its starts is a first one.</summary>
+    public required bool StartsFromDisk { get; init; }
 
     public ReplicaHub Hub => Context.Hub;
 
@@ -31,9 +49,30 @@ internal sealed record ApplyServices(
 
     public bool IsStarted(BalancerSetup setup) => Context.RoleOf(setup.Resource) == BalancerRole.Started;
 
-    public AppliedFiles? Applied(string name) =>
-        Journal.Read(SharingJson.Default.AppliedFiles, ClusterJournal.Applied, name);
+    public CommitLog LogOf(string name) => _logs.GetValueOrDefault(name) ?? (_logs[name] = new(Journal, name, NameOf));
 
-    /// <summary>Returns 0 if nothing was ever applied.</summary>
-    public long AppliedStamp(string name) => Journal.Find(ClusterJournal.Applied, name)?.Stamp ?? 0;
+    /// <summary>For the worker.</summary>
+    public DiskNotes NotesOf(string name) => _notes.GetOrAdd(name, _ => new(Trees.Pointers.DirectoryOf(name)));
+
+    /// <summary>For the worker: the resource's next start is a first one.</summary>
+    public void DropTrees(string name)
+    {
+        Trees.Drop(name);
+        _notes.TryRemove(name, out _);
+    }
+
+    /// <summary>Reads on the loop what the worker needs for a builder.</summary>
+    public Func<TreeBuilder> Builder(BalancerSetup setup)
+    {
+        var local = LocalFilesOf(setup);
+        return () => new TreeBuilder(setup, local, Trees, Tools);
+    }
+
+    /// <summary>Reads on the loop what the worker needs to write a version to the disk.</summary>
+    public Func<FileSet, FileInstaller> Installer(BalancerSetup? setup)
+    {
+        var writable = Writable();
+        var local = LocalFilesOf(setup);
+        return set => new FileInstaller(set, writable, local, Store, Tools) { Log = LogWrite };
+    }
 }

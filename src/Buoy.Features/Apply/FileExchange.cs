@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Replication;
@@ -9,8 +10,7 @@ namespace Buoy.Features.Apply;
 /// <summary>Requests to all nodes, this one included, and the versions of files that they need.</summary>
 internal sealed class FileExchange
 {
-    /// <summary>Longer than a node takes: a transfer and two checks.</summary>
-    public const int TimeoutMs = 90_000;
+    public const int TimeoutMs = ApplyJudge.StepLimitMs;
 
     private const string Fetch = "files-fetch", Response = "files-response", Content = "files-content";
 
@@ -51,7 +51,7 @@ internal sealed class FileExchange
     }
 
     /// <summary>Calls back when the store has a version, or with the reason why it has not.</summary>
-    public void Need(string version, Action<string?> done) => _worker.Run(() => _store.Has(version), has =>
+    public void Need(string version, Action<string?> done) => _worker.RunOrGiveUp(() => _store.Has(version), has =>
     {
         if (has)
         {
@@ -60,13 +60,34 @@ internal sealed class FileExchange
         }
 
         _unsaved = null;
-        Ask(Fetch, new FileRequest(Version: version), responses => _worker.Run(() => _store.Has(version),
+        Ask(Fetch, new FileRequest(Version: version), responses => _worker.RunOrGiveUp(() => _store.Has(version),
             came => done(came ? null : _unsaved ?? responses.Find(static r => r.Error is not null)?.Error
                 ?? "no online node has that version of the files"), done));
     }, done);
 
+    public void NeedAll(IReadOnlyList<string> versions, Action<string?> done)
+    {
+        if (versions.Count == 0)
+        {
+            done(null);
+            return;
+        }
+
+        Need(versions[0], problem =>
+        {
+            if (problem is null)
+            {
+                NeedAll([.. versions.Skip(1)], done);
+                return;
+            }
+
+            done(problem);
+        });
+    }
+
     /// <summary>What was under way is lost: each node's stream begins anew.</summary>
-    public void OnView() => _open.Keys.ToList().ForEach(id => End(id, "the cluster's membership has changed"));
+    public void OnView() => _open.Keys.ToList().ForEach(
+        id => End(id, "the cluster's membership has changed", isInterrupted: true));
 
     private void OnReceived(uint node, Frame frame)
     {
@@ -104,7 +125,7 @@ internal sealed class FileExchange
         }
     }
 
-    private void Send(string version, Action<string?> done) => _worker.Run(
+    private void Send(string version, Action<string?> done) => _worker.RunOrGiveUp(
         () => _store.Has(version) && _store.Load(version) is var bytes
             ? new Frame(FrameKind.Event, Content, Body: bytes) { IsSecret = FileSet.Read(bytes).HasKeys } : null,
         frame =>
@@ -121,12 +142,13 @@ internal sealed class FileExchange
     private void Respond(Frame to, List<FileResponse> responses) => _hub.Publish(new Frame(FrameKind.Event, Response,
         to.Stamp, JsonSerializer.SerializeToUtf8Bytes(responses, FileJson.Default.ListFileResponse)));
 
-    private bool End(long id, string why)
+    private bool End(long id, string why, bool isInterrupted = false)
     {
         if (_open.Remove(id, out var asked))
         {
-            asked.Done([.. asked.Responses.Concat(asked.Missing.Select(n => new FileResponse(_nameOf(n), why)))
-                .OrderBy(static r => r.Node, StringComparer.Ordinal)]);
+            var missing = asked.Missing.Select(node =>
+                new FileResponse(_nameOf(node), why) { TakesCommits = true, IsInterrupted = isInterrupted });
+            asked.Done([.. asked.Responses.Concat(missing).OrderBy(static r => r.Node, StringComparer.Ordinal)]);
         }
 
         return asked is not null;

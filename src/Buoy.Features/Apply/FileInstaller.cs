@@ -1,24 +1,22 @@
 using System.Text;
 using Buoy.Agents;
-using Buoy.Agents.Balancer;
-using Buoy.Control;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
-using Buoy.Replication;
 using static Buoy.Features.Apply.Sharing.FilePaths;
 
 namespace Buoy.Features.Apply;
 
 /// <summary>
-/// Compares this node's files with a version from another node, and installs it. It writes only where this node's own
+/// Compares this node's disk with a version from another node, and writes it. It writes only where this node's own
 /// settings allow, whatever the version names. For <see cref="FileWorker"/>'s thread; throws <see cref="IOException"/>.
 /// </summary>
 /// <param name="writable">Files and directories.</param>
-/// <param name="setup">Whose files they are; null: they are no resource's.</param>
 internal sealed class FileInstaller(
-    FileSet set, BalancerSetup? setup, IReadOnlyList<string> writable, LocalFiles local, FileStore store,
-    FileTools tools)
+    FileSet set, IReadOnlyList<string> writable, LocalFiles local, FileStore store, FileTools tools)
 {
+    public const string KeysStayText =
+        "holds keys, and the ring is not encrypted; copy it yourself, or set crypto_cipher";
+
     private const int MaxDifference = 256 << 10;
     private const string Hidden = ".buoy-apply";
 
@@ -28,134 +26,71 @@ internal sealed class FileInstaller(
     /// <summary>Gets a line for each change on the disk.</summary>
     public Action<string> Log { get; init; } = static _ => { };
 
-    /// <summary>What this node's configuration names now.</summary>
-    public FileList Present => field ??= setup is null ? new FileList() : tools.Check(setup).Files;
-
-    /// <summary>
-    /// An edit went with a runtime command. If that edit was taken back, the file is as it was loaded, but only a
-    /// reload takes the command back. So a file that was written again counts as changed.
-    /// </summary>
-    public bool CountsRewrites { get; init; }
-
-    /// <summary>The files that have changed since this node's newest balancer loaded them.</summary>
-    public IReadOnlyList<string> Unloaded => field ??=
-        setup is null ? [] : Present.ChangedSince(FileList.Read(setup.LoadedList) ?? new FileList(), CountsRewrites);
-
-    public FileSet Files => set;
-
-    /// <summary>The version has served before, so stored copies stand in for files that may not be written.</summary>
-    public bool Restores { get; init; }
+    /// <summary>What the configuration on this node's disk names. Set it before anything else is asked.</summary>
+    public IEnumerable<string> Present { get; set; } = [];
 
     /// <summary>What is changed on the disk.</summary>
-    public IReadOnlyList<FileChange> Changes => field ??= [.. Differing.Where(change => !IsCopied(change))];
-
-    /// <summary>What the balancer loads from <see cref="StoredCopies"/>, while the disk stays as it is.</summary>
-    public IReadOnlyList<FileChange> Copied => field ??= [.. Differing.Where(IsCopied)];
-
-    private IReadOnlyList<FileChange> Differing =>
-        field ??= _plan.Changes(Present.Paths.Where(p => !local.Contains(p)));
+    public IReadOnlyList<FileChange> Changes => field ??= _plan.Changes(Present.Where(path => !local.Contains(path)));
 
     /// <summary>The paths whose content changes, and not only their mode or owner.</summary>
     public IReadOnlyList<string> Replaced => field ??=
         [.. Changes.Where(static c => !FilePlan.HasContent(c.Item.Path, c.Item)).Select(static c => c.Item.Path)];
 
-    /// <summary>Before the installation. A reload costs the runtime state, so none is made without a need.</summary>
-    public bool NeedsReload => Replaced.Count > 0 || Copied.Count > 0 || Unloaded.Count > 0;
-
-    /// <summary>After the installation: the files on the disk have just passed the check of a start.</summary>
-    public bool IsChecked { get; private set; }
-
-    private string ChangesKey =>
-        string.Concat(Differing.Select(static c => $"{c.Item.Kind} {c.Item.Digest} {c.Item.Path}\0"));
-
-    /// <summary>The variables with which the stage of an apply checks a version.</summary>
-    public static string[] StageVariables(FileRequest request)
-    {
-        string[] addresses = request.ExpectedAddresses is { } all ? [$"BUOY_FLOATING_IPS={string.Join(',', all)}"] : [];
-        return [$"{DamagedPemSetting.Variable}={DamagedPemSetting.Refuse}", .. addresses];
-    }
-
-    /// <summary>The file or directory of each <c>-f</c>.</summary>
-    public static IEnumerable<string> ConfigurationOf(BalancerSetup setup) =>
-        setup.Arguments.Where((_, i) => i > 0 && setup.Arguments[i - 1] == "-f").Select(Path.GetFullPath);
-
     /// <summary>The directory of each <c>-f</c>. In one that the whole machine shares, only the file.</summary>
-    public static IEnumerable<string> DirectoriesOf(BalancerSetup setup) => ConfigurationOf(setup)
+    public static IEnumerable<string> DirectoriesOf(BalancerSetup setup) => setup.Configuration
         .Select(static f => Directory.Exists(f) || Path.GetDirectoryName(f) is "/" or "/etc" ? f
             : Path.GetDirectoryName(f)!);
 
+    /// <summary>Why nothing may be written at a path. Null if it may.</summary>
+    public string? ObstacleOf(string path) => _plan.Obstacle(path);
+
     /// <summary>For people. Keys are never shown, nor is a file that others may not write.</summary>
-    public string Difference(string node) => Staged(() =>
+    public string Difference(string node)
     {
         var text = new StringBuilder();
         foreach (var change in Changes)
         {
             var item = change.Item;
             text.Append(Remarks(change, node));
-            if (FilePlan.HasContent(item.Path, item))
+            if (!FilePlan.HasContent(item.Path, item))
             {
-                continue;
+                bool isHere = File.Exists(Real(item.Path));
+                string? diff = text.Length < MaxDifference ? Diff(item.Path, $"{node}:{item.Path}", item) : null;
+                text.Append(diff ?? Summary(item, isHere, node));
             }
-
-            bool isHere = File.Exists(Real(item.Path));
-            bool shows = text.Length < MaxDifference && item is { Kind: FileKind.File, IsSecret: false }
-                && _plan.IsWritable(item.Path) && !(isHere && FileItem.HoldsKeys(File.ReadAllBytes(item.Path)));
-            string staged = store.Staging + item.Path;
-            string? diff = shows ? tools.Diff(item.Path, $"{node}:{item.Path}", staged, item.Path) : null;
-            text.Append(diff ?? Summary(item, isHere, node));
         }
 
         return text.ToString();
-    });
+    }
 
-    /// <summary>
-    /// The files that would be replaced or removed, and have changed here after a time. A change in the future was
-    /// made before the clock was set back, and must not block every apply.
-    /// </summary>
-    public IEnumerable<string> NewerThan(Func<string, long> time) => Replaced.Where(path =>
-        ChangedAt(path) is var changed && changed > time(path) && changed <= Journal.StampOf(DateTimeOffset.UtcNow));
+    /// <summary>The same for the files that this node's balancer loads.</summary>
+    public string DifferenceFromServed(FileTree served)
+    {
+        var text = new StringBuilder();
+        var changed = set.Items.Where(item => item.Kind == FileKind.File && !local.Contains(item.Path)
+            && served[item.Path]?.Source != item.Digest);
+        foreach (var item in changed.TakeWhile(_ => text.Length < MaxDifference))
+        {
+            string source = served[item.Path]?.Kind == TreeKind.File ? served.SourceOf(item.Path)! : "/dev/null";
+            text.Append(Diff(source, $"served:{item.Path}", item) ?? $"{item.Path} differs from the served one\n");
+        }
 
-    /// <summary>Throws unless the version could be installed and loaded here. Changes no file.</summary>
-    /// <returns>What the check has written.</returns>
-    public string[] Rehearse(FileRequest request)
+        return text.ToString();
+    }
+
+    /// <summary>Throws unless the version could be written here. Changes no file.</summary>
+    public void Rehearse()
     {
         RequireWritable();
-        if (!request.IsDryRun)
-        {
-            // This touches directories, so a check before it would not count for the installation.
-            WriteBeside(static _ => { });
-        }
-
-        return Check(StageVariables(request));
+        WriteBeside(static _ => { });
     }
 
-    /// <summary>After <see cref="Rehearse"/> has failed: whether only an address of a bind line was missing.</summary>
-    public bool LacksAddress(FileRequest request) => request.ExpectedAddresses is not null
-        && !Passes(StageVariables(request)) && Passes(StageVariables(request with { ExpectedAddresses = null }));
-
-    private bool Passes(string[] variables)
-    {
-        try
-        {
-            Check(variables);
-            return true;
-        }
-        catch (IOException)
-        {
-            return false;
-        }
-    }
-
-    /// <summary>Copies the files that will be replaced, unless an undo brings them back.</summary>
-    /// <param name="previous">The version that an undo returns to.</param>
+    /// <summary>Copies the files that will be replaced.</summary>
+    /// <param name="isStored">Whether a revision has that file, which then needs no copy.</param>
     /// <returns>For people; null: there are none.</returns>
-    public string? KeepEdits(string? previous)
+    public string? KeepEdits(Func<FileItem, bool> isStored)
     {
-        var replaced = Replaced.Select(FileItem.Of).Where(static i => i.Kind == FileKind.File).ToList();
-        var safe = replaced.Count > 0 && previous is not null && store.Has(previous)
-            ? store.Outline(previous).Items : [];
-        List<string> edits = [.. replaced
-            .ExceptBy(safe.Select(static i => (i.Path, i.Digest)), static i => (i.Path, i.Digest))
+        List<string> edits = [.. Replaced.Select(FileItem.Of).Where(i => i.Kind == FileKind.File && !isStored(i))
             .Select(static i => i.Path)];
         if (edits.Count == 0)
         {
@@ -172,23 +107,9 @@ internal sealed class FileInstaller(
     /// <returns>How many files have changed.</returns>
     public int Install()
     {
-        IsChecked = setup is not null && tools.HasPassedStart(setup, ChangesKey);
-        if (Differing.Count == 0)
-        {
-            StoreCopies();
-            return 0;
-        }
-
         RequireWritable();
-        if (!IsChecked)
-        {
-            _ = Check([]);
-            IsChecked = true;
-        }
-
         WriteBeside(written =>
         {
-            StoreCopies();
             var places = Changes.Where(static c => c.Place is not null)
                 .ToLookup(static c => c.Item.Kind, static c => c.Place!);
             foreach (string directory in places[FileKind.Directory].Union(written.Keys.Select(Parent)))
@@ -213,6 +134,14 @@ internal sealed class FileInstaller(
         return Changes.Count;
     }
 
+    /// <summary>Returns null if the contents may not be shown.</summary>
+    private string? Diff(string file, string label, FileItem item)
+    {
+        bool shows = item is { Kind: FileKind.File, IsSecret: false } && _plan.IsWritable(item.Path)
+            && !(File.Exists(Real(file)) && FileItem.HoldsKeys(File.ReadAllBytes(file)));
+        return shows ? tools.Diff(file, label, item.Content!, item.Path) : null;
+    }
+
     private static string Summary(FileItem item, bool isHere, string node)
     {
         if (item.Kind == FileKind.Absent)
@@ -222,51 +151,6 @@ internal sealed class FileInstaller(
 
         string hidden = item.IsSecret ? " (keys are not shown)" : "";
         return isHere ? $"{item.Path} differs on {node}{hidden}\n" : $"{item.Path} is missing on {node}\n";
-    }
-
-    private bool IsCopied(FileChange change) =>
-        Restores && setup?.StoredCopies is not null && _plan.Obstacle(change.Item.Path) is not null;
-
-    /// <summary>Replaces the stored copies of the apply before. Usually there are none, before or after.</summary>
-    private void StoreCopies()
-    {
-        if (setup?.StoredCopies is not { } tree)
-        {
-            return;
-        }
-
-        if (Copied.Count == 0)
-        {
-            StoredCopies.Remove(tree);
-            return;
-        }
-
-        Remove(store.Staging);
-        LayOut(Copied, store.Staging, flush: true);
-        Directory.CreateDirectory(Parent(tree), FilePermissions.UserBits);
-        StoredCopies.Remove(tree);
-        Directory.Move(store.Staging, tree);
-        DirectorySync.Sync(Parent(tree));
-        foreach (var change in Copied)
-        {
-            Log($"loads a stored copy in place of {change.Item.Path}");
-        }
-    }
-
-    /// <summary>Writes files into a tree, where they stand in for the real ones.</summary>
-    public static void LayOut(IEnumerable<FileChange> changes, string tree, bool flush)
-    {
-        foreach (var (item, _, _) in changes)
-        {
-            string staged = tree + item.Path;
-            Directory.CreateDirectory(item.Kind == FileKind.Directory ? staged : Parent(staged));
-            if (item.Kind != FileKind.Directory)
-            {
-                using var file = File.Create(item.Kind == FileKind.File ? staged : staged + ReferencedFiles.Absent);
-                file.Write(item.Content);
-                file.Flush(flush);
-            }
-        }
     }
 
     /// <summary>What changes besides the content.</summary>
@@ -317,7 +201,7 @@ internal sealed class FileInstaller(
 
     private void RequireWritable()
     {
-        foreach (var change in Differing)
+        foreach (var change in Changes)
         {
             if (ProblemOf(change) is { } problem)
             {
@@ -329,7 +213,7 @@ internal sealed class FileInstaller(
     private string? ProblemOf(FileChange change)
     {
         var item = change.Item;
-        if (!IsCopied(change) && _plan.Obstacle(item.Path) is { } obstacle)
+        if (_plan.Obstacle(item.Path) is { } obstacle)
         {
             return obstacle;
         }
@@ -341,28 +225,11 @@ internal sealed class FileInstaller(
 
         if (item is { Kind: FileKind.File, Content: null })
         {
-            return "holds keys, and the ring is not encrypted; copy it yourself, or set crypto_cipher";
+            return KeysStayText;
         }
 
         bool isOtherKind = Path.Exists(item.Path) && Directory.Exists(item.Path) != (item.Kind == FileKind.Directory);
         return isOtherKind ? "is a file on one node and a directory on the other" : null;
-    }
-
-    private string[] Check(string[] variables) =>
-        setup is null ? [] : Staged(() => tools.CheckStart(setup, store.Staging, ChangesKey, variables));
-
-    private T Staged<T>(Func<T> look)
-    {
-        Remove(store.Staging);
-        try
-        {
-            LayOut(Differing, store.Staging, flush: false);
-            return look();
-        }
-        finally
-        {
-            Remove(store.Staging);
-        }
     }
 
     /// <summary>
@@ -379,6 +246,7 @@ internal sealed class FileInstaller(
             foreach (var (item, place, _) in Changes.Where(static c => c is { Item.Kind: FileKind.File, Place: { } })
                 .DistinctBy(static c => c.Place))
             {
+                FileWorker.NoteProgress();
                 string beside = Beside(place!);
                 AtomicFile.Write(beside, file => file.Write(item.Content), AtomicFile.OwnerOnly, flush: true);
                 _plan.Permissions.OfFile(item, place!).SetOn(beside);

@@ -1,277 +1,345 @@
-using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Agents.Balancer;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Apply.Trees;
 using Buoy.Linux;
-using Buoy.Replication;
+using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply;
 
 /// <summary>
-/// Brings this node to the version of the files that was applied last, once for each apply. The journal holds the
-/// decision and each node's result, so a node that crashes or was away goes on by itself, and all see who has not.
+/// Brings one resource on this node to the head: it switches to the head's tree, reloads, and lets the disk follow. The
+/// journal holds the decision and each node's result, so a node that crashes or was away goes on by itself. A failure
+/// is tried again until the head holds.
 /// </summary>
-internal sealed class FileRollout(ApplyServices services, IAgentExecutor executor)
+internal sealed class FileRollout(ApplyServices services, IAgentExecutor executor, string name)
 {
-    /// <summary>After a version could not be fetched or compared.</summary>
-    private const int AgainMs = 5000;
+    private const int FirstRetryMs = 2000, LastRetryMs = 30_000;
+
+    /// <summary>A way back waits no longer for the disk.</summary>
+    private const int DiskWaitMs = 3000;
 
     /// <summary>The results of a reload that went well.</summary>
     private const int Ok = 0, NotRunning = 7;
 
-    private readonly ReplicaHub _hub = services.Hub;
-    private readonly ClusterJournal _journal = services.Journal;
-    private readonly Dictionary<string, (long NotBefore, string? Error)> _waits = [];
+    private readonly CommitLog _log = services.LogOf(name);
+    private readonly ServedTrees _pointers = services.Trees.Pointers;
+    private bool _isBusy;
+    private long _retryAt, _triedCommit;
+    private int _retryMs = FirstRetryMs;
 
-    /// <summary>Prepares the installation of a stored version, for the worker to go on with.</summary>
-    public required Func<FileRequest, BalancerSetup?, Func<FileInstaller>> Open { get; init; }
+    /// <summary>The run whose files this node has written last, and those files.</summary>
+    private (long Run, HashSet<string> Paths) _written = (0, []);
 
-    public required Func<string, ApplyHost> HostOf { get; init; }
+    /// <summary>Whether the coordinator lets this node install the head now.</summary>
+    public required Func<bool> MayInstall { get; init; }
 
-    /// <summary>Prepares the worker's test of whether a waiting balancer fails for want of an address.</summary>
-    public required Func<BalancerSetup, Func<bool>> LacksAddress { get; init; }
+    /// <summary>What this node's balancers load, if this daemon has read that.</summary>
+    public StoredTree? Served => services.Trees.Known(name, _pointers[name]?.Tree);
 
-    private AppliedFiles? Applied(string name) => services.Applied(name);
+    /// <summary>The node has lost the journal's last entries, as on a full disk, and must not go back.</summary>
+    public bool IsAhead => _pointers[name]?.Commit > _log.Head?.Id && !HasStartedAlone(_log.Head!);
 
-    /// <summary>Null: the node has not finished with the last apply.</summary>
-    public InstallResult? ResultOf(string name, uint node) => LastResultOf(name, node) is { } result
-        && result.Applied == _journal.Find(ClusterJournal.Applied, name)?.Stamp ? result : null;
+    private uint Self => services.Hub.Self;
 
-    /// <summary>The last apply was meant for the node too, and is not on its disk.</summary>
-    public bool HasMissed(string name, uint node) =>
-        Applied(name)?.Nodes.Contains(node) == true && ResultOf(name, node)?.IsInstalled != true;
-
-    /// <summary>A balancer could not load the last apply, so no undo may lead there.</summary>
-    public bool HasFailed(string name) =>
-        Applied(name)?.Nodes.Any(node => ResultOf(name, node) is { IsInstalled: true, Error: not null }) == true;
-
-    /// <summary>The version of the last apply, unless it has failed or a balancer has been reloaded since.</summary>
-    public string? InEffect(string name)
+    /// <summary>Why a node does not run the head. Null if it does, or takes no part.</summary>
+    public string? ProblemOf(uint node)
     {
-        long? ended = Applied(name)?.Nodes.Max(node => _journal.Find(ClusterJournal.Result, name, $"{node}")?.Stamp);
-        return HasFailed(name) || _hub[name][""]?.Stamp > ended ? null : Applied(name)?.Version;
-    }
-
-    /// <summary>Why a node does not run what was applied last; null: it does, or has been put right by hand.</summary>
-    public string? ProblemOf(string name, uint node, bool filesDiffer)
-    {
-        if (Applied(name)?.Nodes.Contains(node) != true)
+        if (_log.Head is null || _log.LastResultOf(node) is null)
         {
             return null;
         }
 
-        if (ResultOf(name, node) is not { } result)
+        return _log.ResultOf(node) switch
         {
-            string? why = node == _hub.Self ? _waits.GetValueOrDefault(name).Error : null;
-            return "has not loaded the applied files yet" + (why is null ? "" : $": {why}");
-        }
-
-        if (result.Error is null)
-        {
-            return null;
-        }
-
-        if (!result.IsInstalled)
-        {
-            return filesDiffer ? $"could not install the applied files: {result.Error}" : null;
-        }
-
-        bool isReloaded = _hub[name][""]?.Stamp > _journal.Find(ClusterJournal.Result, name, $"{node}")!.Stamp;
-        return isReloaded ? null : $"could not load the applied files: {result.Error}";
+            null => "has not loaded the applied files yet",
+            { Error: null } => null,
+            { IsInstalled: false } result => $"could not install the applied files: {result.Error}",
+            var result => $"could not load the applied files: {result.Error}",
+        };
     }
 
     /// <summary>Called at each change of the journal, and once a second.</summary>
     public void Follow(BalancerSetup setup)
     {
-        string name = setup.Name;
-        if (_hub.IsCatchingUp || EventLoop.Now < _waits.GetValueOrDefault(name).NotBefore)
+        if (_isBusy || services.Hub.IsCatchingUp || _log.Head is not { } head)
         {
             return;
         }
 
-        if (Applied(name) is not { } applied || !applied.Nodes.Contains(_hub.Self)
-            || ResultOf(name, _hub.Self) is not null || HostOf(name).MustMeasureFirst)
+        // Not earlier: a node that has lost its journal would overwrite the result that the others have kept.
+        if (_log.LastResultOf(Self) is null)
+        {
+            _log.Publish(new InstallResult(0, false, null));
+        }
+
+        if (IsAhead || Holds(head, setup))
         {
             return;
         }
 
-        var job = new Job(setup, applied, services.AppliedStamp(name));
-        _waits[name] = (long.MaxValue, null);
-        services.Exchange.Need(applied.Version, problem =>
+        if ((head.Id == _triedCommit && EventLoop.Now < _retryAt) || !MayInstall())
         {
-            if (problem is null)
+            return;
+        }
+
+        _retryMs = head.Id == _triedCommit ? Math.Min(2 * _retryMs, LastRetryMs) : FirstRetryMs;
+        _triedCommit = head.Id;
+        _isBusy = true;
+        services.Context.Installations.Begin(setup.Resource, FileExchange.TimeoutMs);
+        var job = new Job(setup, head, ChoiceFor(head));
+        if (Usable(services.Trees.Known(name, StagedName(head)), job) is { } ready)
+        {
+            Switch(job, ready, isStaged: true);
+            return;
+        }
+
+        Prepare(job);
+    }
+
+    private static bool Fits(StoredTree? tree, BalancerSetup setup) =>
+        tree is null || setup.Configuration.All(path => path == "/dev/null" || tree.Files[path] is not null);
+
+    private static StoredTree? Usable(StoredTree? tree, Job job) =>
+        tree?.Files.Version == job.Head.Version && Fits(tree, job.Setup) ? tree : null;
+
+    /// <summary>An active node whose parameters name other files records them as a start of its own.</summary>
+    private bool Holds(Commit head, BalancerSetup setup) => _pointers[name]?.Commit == head.Id
+        && _log.ResultOf(Self) is { Error: null } && (Fits(Served, setup) || services.IsStarted(setup));
+
+    private string? StagedName(Commit head) => head.Trees?.GetValueOrDefault(services.Self);
+
+    private bool HasStartedAlone(Commit head) => _log.Commits.Exists(own => own.Node == Self && own.IsFirst()
+        && own.Id == _pointers[name]?.Commit && own.History.Root != head.History.Root);
+
+    private TreeChoice ChoiceFor(Commit head)
+    {
+        bool isNew = _pointers[name] is null
+            && (services.StartsFromDisk || _log.LastResultOf(Self) is not { HasStarted: true });
+        bool isAlone = HasStartedAlone(head);
+        return new(head)
+        {
+            Installed = isAlone ? 0 : _pointers[name]?.Commit ?? 0,
+            IsFirstStart = (isNew || isAlone) && (services.StartsFromDisk || head.History.Founders.Contains(Self)),
+            KeepsFirstFiles = services.StartsFromDisk,
+            PerNode = [.. _log.OwnFilesOfAnyNode()],
+        };
+    }
+
+    private void Prepare(Job job)
+    {
+        var newBuilder = services.Builder(job.Setup);
+        string? staged = StagedName(job.Head);
+        void Fail(string error) => End(job, new(job.Head.Id, false, error));
+        services.Worker.RunOrGiveUp(() => (newBuilder().Served, Tree: services.Trees.Find(name, staged)), found =>
+        {
+            if (Usable(found.Tree, job) is { } ready)
             {
-                AskInstalled(job, others => Install(job, others));
+                Switch(job, ready, isStaged: true);
+                return;
             }
-            else
+
+            services.Exchange.Need(job.Head.Version, problem =>
             {
-                Wait(name, problem);
-            }
-        });
+                if (problem is not null)
+                {
+                    Fail(problem);
+                    return;
+                }
+
+                services.Worker.RunOrGiveUp(() => job.Choice.Make(newBuilder(), services.Store.Open(job.Head.Version)),
+                    made => Switch(job, made, isStaged: false), Fail);
+            });
+        }, Fail);
     }
 
-    private void Wait(string name, string why) => _waits[name] = (EventLoop.Now + AgainMs, why);
-
-    private void Install(Job job, List<FileResponse> others)
+    private void Switch(Job job, StoredTree tree, bool isStaged)
     {
-        if (others.Find(static r => r.Error is not null) is { } failed)
+        // Another commit may have come while the tree was made.
+        if (_log.Head?.Id != job.Head.Id)
         {
-            Wait(job.Name, $"{failed.Node}: {failed.Error}");
+            Release(job);
             return;
         }
 
-        var openInstaller = Open(job.Request, job.Setup);
-        long since = Math.Max(job.Applied.Packed ?? job.Stamp, LastInstalledAt(job.Name));
-        string? movedOn = others.Find(static r => r.Difference.Length > 0)?.Node;
-        services.Context.Installations.Begin(job.Setup.Resource, FileExchange.TimeoutMs);
-        services.Worker.Run(() =>
+        var before = Served;
+        _pointers[name] = new ServedPointer(job.Head.Id, tree.Name);
+        var result = new InstallResult(job.Head.Id, true, null);
+        int open = 2;
+        void Join(Func<InstallResult, InstallResult> add)
         {
-            var installer = openInstaller();
-            var (needsReload, kept) = InstallUnlessOutdated(installer, since, movedOn, job.Applied.Previous);
-            KeepKeys(installer.Files, job.Applied.Version);
-            string? copies = FileSurvey.Name([.. installer.Copied.Select(static change => change.Item.Path)]);
-            var result = new InstallResult(job.Stamp, true, null, Kept: kept) { StoredCopies = copies };
-            return new Installed(result, installer.Files, needsReload, installer.IsChecked);
-        }, installed => Load(job, installed), error => End(job, new(job.Stamp, false, error)));
-    }
-
-    /// <summary>
-    /// Keys do not come with a version over an unencrypted ring, and the next change may replace them at once. This
-    /// runs on the worker.
-    /// </summary>
-    private void KeepKeys(FileSet files, string version)
-    {
-        try
-        {
-            if (files.Items.Any(static item => item is { IsSecret: true, Content: null }))
+            result = add(result);
+            if (--open == 0)
             {
-                services.Store.Keep(version);
+                End(job, result);
             }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The files are in place and must be loaded. The recorder tries again, and reports it.
-        }
-    }
 
-    private void Load(Job job, Installed installed)
-    {
-        if (installed.IsChecked)
+        if (NeedsReload(job, before, tree, isStaged))
         {
-            services.Context.Installations.NoteChecked(job.Setup.Resource);
-        }
-
-        if (!installed.NeedsReload)
-        {
-            OnLoaded(job, installed.Result, installed.Files);
-            return;
-        }
-
-        executor.Reload(job.Setup.Resource, refusesDamagedPem: false, all => OnLoaded(job, installed.Result with
-        {
-            Error = all.FirstOrDefault(static r => r.Rc is not (Ok or NotRunning))?.Reason,
-            StandbyError = all.FirstOrDefault(static r => r is { Rc: NotRunning, Reason.Length: > 0 })?.Reason,
-        }, installed.Files));
-    }
-
-    private void OnLoaded(Job job, InstallResult result, FileSet files)
-    {
-        if (result.Error is not null)
-        {
-            End(job, result);
-        }
-        else if (result.StandbyError is not null)
-        {
-            services.Worker.Run(LacksAddress(job.Setup), lacks => End(job, result with { LacksAddress = lacks }),
-                _ => End(job, result with { LacksAddress = false }));
+            Reload(job, Join);
         }
         else
         {
-            // The revision goes out before the result, so the node that judges the apply has it.
-            HostOf(job.Name).Revisions.NoteInstalled(job.Setup, job.Applied, files, () => End(job, result));
+            open--;
         }
+
+        FollowOnDisk(job, before?.Files, tree.Files, Join);
+    }
+
+    /// <summary>A reload costs the runtime state, so none is made without a need.</summary>
+    private bool NeedsReload(Job job, StoredTree? before, StoredTree tree, bool isStaged)
+    {
+        var run = job.Head.Run;
+        bool isRetry = _log.ResultOf(Self) is { IsInstalled: true, Error: not null };
+        if (run is { How: RevisionCause.Runtime, Failure: null } && isStaged && !isRetry)
+        {
+            return false;
+        }
+
+        var state = services.Context.StateOf(job.Setup.Resource);
+        bool isChanged = before is not null && tree.Files.ChangedSince(before.Files).Any();
+        if (!state.Listens)
+        {
+            return isChanged || (before is null && !job.Head.IsStart) || state.StandbyError is not null;
+        }
+
+        // A balancer that another program has started has no list.
+        bool isLoaded = FileList.Read(job.Setup.LoadedList) is not { } loaded || tree.Files.IsLoadedIn(loaded);
+        bool hasKeptOld = run?.Failure is not null && isLoaded && services.IsStarted(job.Setup);
+        return !isLoaded || (isChanged && !hasKeptOld);
+    }
+
+    private void Reload(Job job, Action<Func<InstallResult, InstallResult>> done)
+    {
+        services.Context.Installations.NoteChecked(job.Setup.Resource);
+        executor.Reload(job.Setup.Resource, refusesDamagedPem: false, all =>
+        {
+            string? error = all.FirstOrDefault(static r => r.Rc is not (Ok or NotRunning))?.Reason;
+            string? standbyError = all.FirstOrDefault(static r => r is { Rc: NotRunning, Reason.Length: > 0 })?.Reason;
+            done(result => result with { Error = error ?? result.Error, StandbyError = standbyError });
+        });
+    }
+
+    private DiskRules RulesFor(Job job)
+    {
+        var run = job.Head.Run;
+        if (run?.Failure is not null)
+        {
+            return new(job.Head.Id) { Only = _written.Run == run.Id ? _written.Paths : [] };
+        }
+
+        // The request's id is from before the disk was read, so a later edit stays.
+        long? ofRun = run?.How is RevisionCause.Apply or RevisionCause.Return ? run.Id : null;
+        bool isNewNode = _log.LastResultOf(Self) is not { HasStarted: true } && !job.Choice.IsFirstStart
+            && job.Head.History.Founders.Count > 0 && !job.Head.History.Founders.Contains(Self);
+        long? missed = job.Choice.IsWhole ? job.Head.History.WholeAt : null;
+        return new(job.Head.Id)
+        {
+            ReplacesBefore = isNewNode ? long.MaxValue : ofRun ?? missed,
+            HasLostStore = job.Choice is { Installed: 0, IsFirstStart: false }
+                && _log.LastResultOf(Self) is { HasStarted: true },
+            Restores = run?.How is RevisionCause.Undo or RevisionCause.Return,
+        };
+    }
+
+    private void FollowOnDisk(
+        Job job, FileTree? before, FileTree after, Action<Func<InstallResult, InstallResult>> done)
+    {
+        var newBuilder = services.Builder(job.Setup);
+        var open = services.Installer(job.Setup);
+        var rules = RulesFor(job);
+        bool isOver = false;
+        void Done(Func<InstallResult, InstallResult> add)
+        {
+            if (!isOver)
+            {
+                isOver = true;
+                done(add);
+            }
+        }
+
+        if (job.Head.Run?.Failure is not null)
+        {
+            _ = services.Loop.Schedule(DiskWaitMs, () => services.Worker.Contain(() => Done(static result => result)));
+        }
+
+        services.Worker.RunOrGiveUp(() => WriteDisk(newBuilder(), job, before, after, rules, open), written =>
+        {
+            if (job.Head.Run is { Failure: null } run)
+            {
+                _written = (run.Id, [.. written.Paths, .. _written.Run == run.Id ? _written.Paths : []]);
+            }
+
+            Done(result => result with { Kept = written.Kept, DiskNote = written.Note, Own = written.Own });
+        }, error => Done(result => result with { Error = result.Error ?? error }));
+    }
+
+    /// <summary>Runs on the worker. Only the pointer must reach the disk; the rest is a service to the operator.
+    /// </summary>
+    private Written WriteDisk(
+        TreeBuilder builder, Job job, FileTree? before, FileTree after, DiskRules rules,
+        Func<FileSet, FileInstaller> open)
+    {
+        var written = new Written([], null, null, [.. builder.Undeclared(after)]);
+        try
+        {
+            var version = services.Store.Open(job.Head.Version);
+            var disk = new DiskFollower(
+                builder, before ?? FileTree.Empty, after, version, rules, services.NotesOf(name), open);
+            disk.SaveNotes();
+            _pointers.Flush(name);
+            written = written with { Paths = disk.Written, Note = disk.Unwritable };
+            written = written with { Kept = disk.Write() };
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+        {
+            written = written with { Note = $"serves the files, but cannot write them to its disk: {e.Message}" };
+        }
+
+        _pointers.Flush(name);
+        return written;
     }
 
     private void End(Job job, InstallResult result)
     {
-        if (result.Error is { } error)
+        var last = _log.LastResultOf(Self);
+        result = result with
         {
             // The log, the status and the alerts repeat it.
-            result = result with { Error = Catalog.BalancerMessages.WithoutQuotedWords(error) };
-        }
-
-        if (!result.IsInstalled)
+            Error = result.Error is { } error ? Catalog.BalancerMessages.WithoutQuotedWords(error) : null,
+            HasStarted = _pointers[name] is not null || last?.HasStarted == true,
+            Own = result.Own ?? last?.Own,
+        };
+        bool repeats = result.Error is not null && (last?.Applied, last?.Error) == (result.Applied, result.Error);
+        if (!repeats && result is { IsInstalled: false })
         {
-            services.Warn($"could not install the applied files of {job.Name}: {result.Error}");
+            services.Warn($"could not install the applied files of {name}: {result.Error}");
         }
 
-        _waits.Remove(job.Name);
+        _retryAt = EventLoop.Now + _retryMs;
         services.Context.Installations.End(job.Setup.Resource);
-        _journal.Put(JsonSerializer.SerializeToUtf8Bytes(result, SharingJson.Default.InstallResult),
-            ClusterJournal.Result, job.Name, $"{_hub.Self}");
-
-        // An undo and the way back must work when the node that had those files is gone.
-        foreach (string version in new[] { job.Applied.Previous, job.Applied.Run?.WayBack }.OfType<string>().Distinct())
+        if (!repeats)
         {
-            services.Exchange.Need(version, static _ => { });
+            _log.Publish(result);
         }
 
-        // Another apply may have been committed meanwhile.
+        Release(job);
+    }
+
+    private void Release(Job job)
+    {
+        _isBusy = false;
+        services.Context.Installations.End(job.Setup.Resource);
+
+        // Another commit may have come meanwhile.
         Follow(job.Setup);
     }
 
-    /// <summary>The worker's. Throws <see cref="IOException"/>.</summary>
-    /// <param name="since">A file that has changed after this stamp is newer than the version.</param>
-    /// <param name="movedOn">A node that installed the version, and has other files now.</param>
-    /// <param name="previous">The version that an undo returns to.</param>
-    internal static (bool NeedsReload, string? Kept) InstallUnlessOutdated(
-        FileInstaller installer, long since, string? movedOn, string? previous = null)
-    {
-        string? news = installer.NewerThan(_ => since).FirstOrDefault() is { } file ? $"{file} has changed" : null;
-        if (news is null && movedOn is not null && installer.Changes.Count > 0)
-        {
-            news = $"the files on {movedOn} have changed";
-        }
+    /// <summary>The installation of one commit on this node.</summary>
+    private sealed record Job(BalancerSetup Setup, Commit Head, TreeChoice Choice);
 
-        if (news is not null)
-        {
-            throw new IOException($"{news} since that apply; run buoy apply on the node with the right files");
-        }
-
-        var result = (installer.NeedsReload, installer.KeepEdits(previous));
-        installer.Install();
-        return result;
-    }
-
-    /// <summary>Asks the nodes that were here first how their files differ from the version by now.</summary>
-    private void AskInstalled(Job job, Action<List<FileResponse>> done)
-    {
-        string[] nodes =
-            [.. _hub.Peers.Where(node => ResultOf(job.Name, node)?.IsInstalled == true).Select(services.NameOf)];
-        if (nodes.Length == 0)
-        {
-            done([]);
-        }
-        else
-        {
-            services.Exchange.Ask(FileCommand.Compare, job.Request with { Nodes = nodes }, done);
-        }
-    }
-
-    /// <summary>What an earlier apply has written here is not newer than this one, however late that was.</summary>
-    public long LastInstalledAt(string name) => LastResultOf(name, _hub.Self)?.IsInstalled == true
-        ? _journal.Find(ClusterJournal.Result, name, $"{_hub.Self}")!.Stamp : 0;
-
-    private InstallResult? LastResultOf(string name, uint node) =>
-        _journal.Read(SharingJson.Default.InstallResult, ClusterJournal.Result, name, $"{node}");
-
-    /// <summary>The installation of one entry <c>applied</c> on this node.</summary>
-    private sealed record Job(BalancerSetup Setup, AppliedFiles Applied, long Stamp)
-    {
-        public string Name => Setup.Name;
-
-        public FileRequest Request => new(Name, Applied.Version) { Restores = Applied.Run?.Restores() == true };
-    }
-
-    private sealed record Installed(InstallResult Result, FileSet Files, bool NeedsReload, bool IsChecked);
+    private sealed record Written(IReadOnlyList<string> Paths, string? Kept, string? Note, IReadOnlyList<string> Own);
 }

@@ -1,134 +1,160 @@
-using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Apply.Trees;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply;
 
 /// <summary>
-/// One node's part of <see cref="FileCommand.Stage"/>. It is made on the loop, and runs on the worker's thread.
+/// One node's part of <see cref="FileCommand.Stage"/>: it makes the tree that a commit would switch to, and checks it.
+/// It runs on the worker's thread.
 /// </summary>
-internal sealed class FileStage(FileRequest request, BalancerSetup setup, LocalFiles local, FileStore store)
+/// <param name="response">What the loop knows.</param>
+internal sealed class FileStage(ApplyServices services, TreeBuilder builder, FileRequest request, FileResponse response)
 {
-    public required bool IsStarted { get; init; }
+    private readonly StoredTree? _served = builder.Served;
 
-    /// <summary>The last apply has left no problem on this node.</summary>
+    /// <summary>The head has left no problem on this node.</summary>
     public required bool IsSettled { get; init; }
 
-    /// <summary>This node has installed an apply that the version's node has missed.</summary>
-    public required bool IsAhead { get; init; }
+    public required Func<FileSet, FileInstaller> OpenInstaller { get; init; }
 
-    public required long LastInstalledAt { get; init; }
+    /// <summary>What the check of this node's draft has written, if that has just run.</summary>
+    public required string[]? DraftLines { get; init; }
 
-    /// <summary>Null: the waiting balancer runs, or there is none.</summary>
-    public required long? StandbyFailsSince { get; init; }
+    /// <summary>What the check has written. Null if none was needed.</summary>
+    public string[]? Lines { get; private set; }
 
-    /// <inheritdoc cref="FileUse.Served"/>
-    public required IReadOnlyList<string> Served { get; init; }
+    /// <summary>Null if the stage has failed, or a commit would not reload the balancer.</summary>
+    public StoredTree? Changed { get; private set; }
 
-    public required bool WithKeys { get; init; }
+    private bool IsApply => request.How == RevisionCause.Apply;
 
-    /// <inheritdoc cref="FileResponse.Snapshot"/>
-    public string? Snapshot { get; init; }
+    private bool ReadsDisk => request.How is RevisionCause.Apply or RevisionCause.Reload or RevisionCause.Runtime;
 
-    /// <summary>What the check has written. Null: a commit would not reload the balancer.</summary>
-    public string[]? CheckBeforeReload { get; private set; }
+    private CheckTerms Terms => ReadsDisk ? CheckTerms.Strict(request.ExpectedAddresses) : CheckTerms.Lenient;
 
-    public FileResponse Run(FileInstaller installer, FileResponse compared)
+    private string Resource => builder.Setup.Name;
+
+    public FileResponse Run()
     {
-        string[] output;
+        response = response with { ServedTree = _served?.Name, ServedVersion = _served?.Files.Version };
         try
         {
-            output = installer.Rehearse(request);
+            return Stage();
         }
-        catch (IOException e)
+        catch (InvalidFilesException) when (builder.KeptKeys is [_, ..] keys)
         {
-            return compared with { Error = e.Message, LacksAddress = installer.LacksAddress(request) };
+            // The files may be good. A tool that goes from node to node has yet to bring the key.
+            return response with { Error = $"it lacks {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}" };
+        }
+        catch (InvalidFilesException e)
+        {
+            bool wasInvalid = response.IsPassive == true && _served is not null
+                && builder.Check(_served.Files, CheckTerms.Lenient).Problem is not null;
+            return response with { Error = e.Message, IsInvalid = true, WasInvalid = wasInvalid };
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return response with { Error = e.Message };
+        }
+    }
+
+    private FileResponse Stage()
+    {
+        var version = services.Store.Open(request.Version!);
+        var tree = Ready(version) ?? Build(version);
+        var before = _served?.Files ?? FileTree.Empty;
+        Changed = _served is null || tree.Files.ChangedSince(before).Any() ? tree : null;
+        List<string> warnings = [.. ReloadWarnings.OfCheck(Lines ?? [])];
+        if (builder.KeptKeys is [_, ..] keys)
+        {
+            warnings.Add($"{response.Node} keeps its {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}");
         }
 
-        var newer = request.Times is { } times ? NewerFiles(installer, times) : [];
-        if (request.Times is { } packed && NewerInUse(installer, packed, newer) is { } file)
+        response = response with
         {
-            return compared with
-            {
-                Error = $"{file} is newer on this node; run buoy apply there, or replace it with --force",
-                NewerFile = file,
-            };
-        }
-
-        CheckBeforeReload = installer.NeedsReload ? output : null;
-        var warnings = ReloadWarnings.OfCheck(output);
-        if (newer is [var first, ..])
-        {
-            warnings.Add($"the apply replaces a newer {first} on {compared.Node}"
-                + (newer.Count > 1 ? $", and {newer.Count - 1} more" : ""));
-        }
-
-        var present = installer.Changes.Count == 0 || request.IsDryRun ? null : Pack(installer, compared, warnings);
-        var loaded = IsStarted ? FileList.Read(setup.LoadedList) : null;
-        bool changesFiles = installer.Changes.Count + installer.Copied.Count > 0 || setup.HasStoredCopies;
-        return compared with
-        {
-            IsCurrent = IsSettled && !changesFiles && compared.Unloaded is null,
-            Version = present is null ? null : store.Save(present.ToBytes()),
-            Use = new(Digest(installer.Present), loaded is null ? null : Digest(loaded), Served,
-                installer.NewerThan(_ => LastInstalledAt).FirstOrDefault()),
-            ChangesConfiguration = IsStarted && installer.Replaced.Concat(installer.Unloaded).Any(IsConfiguration),
-            HasFailedBeforeEdit = StandbyFailsSince is { } since
-                && installer.Present.Paths.Where(IsConfiguration).Any(path => FilePaths.ChangedAt(path) > since),
-            Snapshot = Snapshot,
-            KeepsRevisions = true,
+            Tree = tree.Name,
+            IsCurrent = Changed is null && IsSettled,
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,
         };
+        return request.How is RevisionCause.Apply or RevisionCause.Undo or RevisionCause.Return
+            ? WithDisk(version, before, tree.Files) : response;
     }
 
-    private bool IsConfiguration(string path) => FileInstaller.ConfigurationOf(setup)
-        .Any(given => given == path || (given == FilePaths.Parent(path) && Path.GetExtension(path) == ".cfg"));
-
-    private string Digest(FileList files) => $"{files.Digest(path => !local.Contains(path)):x}";
-
-    /// <summary>Files that are too large for an undo must not block the apply that drops them.</summary>
-    private FileSet? Pack(FileInstaller installer, FileResponse compared, List<string> warnings)
+    /// <summary>Only an apply is refused for a disk that it could not write.</summary>
+    private FileResponse WithDisk(FileSet version, FileTree before, FileTree after)
     {
-        try
+        var rules = new DiskRules(0) { ReplacesBefore = request.How == RevisionCause.Undo ? null : long.MaxValue };
+        var disk = new DiskFollower(builder, before, after, version, rules, services.NotesOf(Resource), OpenInstaller);
+        response = response with
         {
-            return local.PackShared(installer.Present.Paths, WithKeys);
+            Difference = disk.Installer.Difference(response.Node),
+            Uncommitted = Draft() is null ? null : OpenInstaller(version).DifferenceFromServed(before),
+            WritesDisk = disk.Installer.Changes.Count > 0,
+        };
+        if (IsApply && !request.IsDryRun)
+        {
+            disk.Installer.Rehearse();
         }
-        catch (IOException e)
+
+        return response;
+    }
+
+    /// <summary>Returns a tree that needs no further check, or null.</summary>
+    private StoredTree? Ready(FileSet version)
+    {
+        if (Draft() is { } draft)
         {
-            warnings.Add($"no undo can return to the present files of {compared.Node}: {e.Message}");
+            Lines = DraftLines;
+            return draft.Files.Version == request.Version && Lines is not null ? draft : null;
+        }
+
+        if (_served?.Files is not { } served)
+        {
             return null;
         }
+
+        // A tree that has served needs no room on the disk.
+        if (!ReadsDisk && builder.Trees.All(Resource).FirstOrDefault(IsEarlierForm) is { } earlier)
+        {
+            return earlier;
+        }
+
+        bool readsOwnFiles = IsApply && served.Entries.Values.Any(static entry => entry.IsOwn);
+        bool isUnchanged = served.Content == version.ContentDigest() && !readsOwnFiles && IsSettled;
+        return isUnchanged ? builder.Save(served, request.Version!, version) : null;
     }
 
-    /// <summary>A file that the version lacks was removed, if at all, with the last change of its directory.</summary>
-    private List<string> NewerFiles(FileInstaller installer, FileTimes times) =>
-    [
-        .. installer.NewerThan(path => NotBeforeRollback(times.Changed.GetValueOrDefault(
-            path, times.Changed.GetValueOrDefault(FilePaths.Parent(path), times.Packed)))),
-    ];
+    private bool IsEarlierForm(StoredTree tree) => tree.Files.Version == request.Version
+        && !tree.Files.ChangedSince(_served!.Files)
+            .Any(path => tree.Files[path]?.IsOwn == true || _served.Files[path]?.IsOwn == true);
 
-    /// <summary>
-    /// Returns a newer file that refuses the apply. One that only lies on this node's disk does not, because that is
-    /// how an apply repairs a node.
-    /// </summary>
-    private string? NewerInUse(FileInstaller installer, FileTimes times, List<string> newer)
+    private StoredTree? Draft() =>
+        request.Draft is { } draft && draft.Node == response.Node ? builder.Trees.Find(Resource, draft.Tree) : null;
+
+    private StoredTree Build(FileSet version)
     {
-        IEnumerable<string> inUse = [];
-        if (IsAhead)
+        var draft = Draft();
+        var rules = (IsApply ? OwnFileRules.KeepDeclared : OwnFileRules.KeepAll) with
         {
-            inUse = newer;
-        }
-        else if (IsStarted)
+            ReadsLocal = draft is null && (IsApply || _served is null),
+            NeedsKeys = IsApply,
+        };
+        var plan = builder.Plan(version, (draft ?? _served)?.Files ?? FileTree.Empty, rules);
+        try
         {
-            inUse = newer.Except(installer.Unloaded);
+            var (tree, lines) = builder.Load(plan, Terms);
+            Lines = lines;
+            return builder.Save(tree, request.Version!, version);
         }
-
-        return inUse.Concat(installer.NewerThan(_ => NotBeforeRollback(times.Packed))).FirstOrDefault();
+        catch (InvalidFilesException) when (request.ExpectedAddresses is not null)
+        {
+            response = response with { LacksAddress = builder.Check(plan, CheckTerms.Strict(null)).Problem is null };
+            throw;
+        }
     }
-
-    /// <summary>An apply that went back while this one waited has rewritten files, and changed none.</summary>
-    private long NotBeforeRollback(long time) => request.FollowsRollback ? Math.Max(time, LastInstalledAt) : time;
 }

@@ -1,127 +1,75 @@
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
-using Buoy.Cluster.Logging;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
-using Buoy.Replication;
+using Buoy.Features.Apply.Trees;
+using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply;
 
-/// <summary>Runs the steps of <see cref="FileCommand"/> for this node, and serves this node's part of them.</summary>
-internal sealed class FileSteps(
-    ApplyServices services, FileRollout rollout, FileTools tools, FileComparison comparison,
-    DaemonContext daemon, IApplyTrial trial, IReadOnlyList<string> writable)
+/// <summary>Runs the steps of commits and of <see cref="FileCommand"/>, and serves this node's part of them.</summary>
+internal sealed class FileSteps(ApplyServices services, DaemonContext daemon, IApplyTrial trial)
 {
-    private const int NextStepMs = 1000;
-
     private readonly BalancerContext _context = services.Context;
     private readonly FileStore _store = services.Store;
 
-    public required Func<List<BalancerSetup>> Setups { get; init; }
+    /// <summary>By resource: the last draft's tree and the lines of its check, until its stage takes them.</summary>
+    private readonly Dictionary<string, (string? Tree, string[] Lines)> _checked = [];
 
-    public required Func<string, ApplyHost> HostOf { get; init; }
+    public required Func<List<BalancerSetup>> Setups { get; init; }
 
     public required Func<IEnumerable<NodeProbes>> Probes { get; init; }
 
-    /// <summary>The files and directories in which an apply may write on this node.</summary>
-    public List<string> Writable() => [.. Setups().SelectMany(FileInstaller.DirectoriesOf).Union(writable)];
-
-    /// <param name="setup">Null for a single file that belongs to no resource.</param>
-    public void Run(string command, FileRequest request, BalancerSetup? setup, Action<List<FileResponse>> done)
+    /// <summary>Reads this node's disk for a commit.</summary>
+    public void Pack(BalancerSetup setup, PackFiles order, Action<PackedFiles> done)
     {
-        bool preparesApply = command is FileCommand.Pack or FileCommand.Stage && request.WithKeys;
-        if (!preparesApply || setup is null)
+        var newBuilder = services.Builder(setup);
+        bool withKeys = services.IsRingEncrypted();
+        services.Worker.RunOrGiveUp(() =>
         {
-            Dispatch(command, request, setup, done);
-            return;
-        }
-
-        // The edit before an apply would set off the agent's own check of the same files.
-        _context.Installations.Expect(setup.Resource, FileExchange.TimeoutMs);
-        Dispatch(command, request, setup, responses =>
+            var reader = new DraftReader(newBuilder(), services.NotesOf(setup.Name), _store, withKeys);
+            return (Files: reader.Read(order, trial.ExpectedAddresses), reader.Lines);
+        }, draft =>
         {
-            bool goesOn = !request.IsDryRun && responses.TrueForAll(static response => response.Error is null);
-            _context.Installations.Expect(setup.Resource, goesOn ? NextStepMs : 0);
-            done(responses);
-        });
+            _checked[setup.Name] = (draft.Files.Tree, draft.Lines);
+            done(draft.Files);
+        }, error => done(new($"{error}\n{ApplyTexts.Unchanged}")));
     }
 
-    /// <summary>This node's part of a compare, a stage or a copy that any node has asked for.</summary>
-    public void Serve(string command, FileRequest request, Action<FileResponse> respond)
+    public void Compose(BalancerSetup setup, ComposeFiles order, Action<PackedFiles> done)
     {
-        var setup = Setups().Find(s => s.Name == request.Resource);
-        if (request.Resource is not null && setup is null)
-        {
-            respond(new(services.Self, $"{FileCommand.NoBalancer} '{request.Resource}'") { LacksResource = true });
-            return;
-        }
+        var newBuilder = services.Builder(setup);
+        var recipe = order.Recipe;
 
-        services.Exchange.Need(request.Version ?? "", problem =>
+        // A head that no node has any more must not block the commit that replaces it.
+        string?[] needed = recipe.Base == recipe.Onto ? [recipe.Source] : [recipe.Source, recipe.Onto, recipe.Base];
+        services.Exchange.Need(order.Head, _ => services.Exchange.NeedAll([.. needed.OfType<string>()], problem =>
         {
             if (problem is not null)
             {
-                respond(new(services.Self, problem));
+                done(new(problem));
+                return;
             }
-            else if (command == FileCommand.Stage && setup is not null)
-            {
-                // The way back must be what is served now, also just after a reload.
-                HostOf(setup.Name).Revisions.Observe(setup, () => Stage(request, setup, respond));
-            }
-            else
-            {
-                var compare = Comparison(request, setup);
-                services.Worker.Run(() => CompareOrCopy(command, compare), respond, Failure(respond));
-            }
-        });
+
+            services.Worker.RunOrGiveUp(
+                () => VersionFacts.Compose(order, _store, newBuilder()), done, error => done(new(error)));
+        }));
     }
 
-    /// <summary>Prepares the worker's view of a stored version.</summary>
-    public Func<FileInstaller> Open(FileRequest request, BalancerSetup? setup)
-    {
-        var writable = Writable();
-        var local = services.LocalFilesOf(setup);
-        bool countsRewrites = setup is not null && services.Hub[setup.Name].HasEditedObject;
-        return () => new FileInstaller(_store.Open(request.Version ?? ""), setup, writable, local, _store, tools)
-        {
-            CountsRewrites = countsRewrites,
-            Restores = request.Restores,
-            Log = text => services.Worker.Post(() => Log.Installed(daemon.Logger, text)),
-        };
-    }
-
-    /// <inheritdoc cref="FileRollout.LacksAddress"/>
-    public Func<bool> AddressCheck(BalancerSetup setup)
-    {
-        string floatingIps = string.Join(',',
-            daemon.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
-        return () => tools.LacksAddress(setup, floatingIps);
-    }
-
-    private static FileResponse CompareOrCopy(string command, Func<(FileInstaller, FileResponse)> compare)
-    {
-        var (installer, response) = compare();
-        if (command == FileCommand.Copy)
-        {
-            installer.Install();
-        }
-
-        return response;
-    }
-
-    private Action<string> Failure(Action<FileResponse> respond) => error => respond(new(services.Self, error));
-
-    private void Dispatch(string command, FileRequest request, BalancerSetup? setup, Action<List<FileResponse>> done)
+    /// <param name="setup">Null for a single file that belongs to no resource.</param>
+    public void Run(string command, FileRequest request, BalancerSetup? setup, Action<List<FileResponse>> done)
     {
         var own = new FileResponse(services.Self) { Resource = setup?.Name };
         switch (command)
         {
             case FileCommand.Pack when setup is not null && request.Revision is { } number:
-                done([NameRevision(HostOf(setup.Name).Revisions.List, number, own)]);
+                done([NameRevision(setup, number, own)]);
                 break;
             case FileCommand.Pack:
-                services.Worker.Run(Packing(request, setup, own),
-                    packed => done([packed]), error => done([own with { Error = error }]));
+                services.Worker.RunOrGiveUp(Packing(request, setup, own), packed => done([packed]),
+                    error => done([own with { Error = error }]));
                 break;
             case FileCommand.Explain when setup is not null && request.Url is not null:
                 Explain(request, setup, response => done([response]));
@@ -132,27 +80,70 @@ internal sealed class FileSteps(
         }
     }
 
-    private static FileResponse NameRevision(RevisionList list, int number, FileResponse own) =>
-        list.Find(number) switch
+    /// <summary>This node's part of a compare, a stage or a copy that any node has asked for.</summary>
+    public void Serve(string command, FileRequest request, Action<FileResponse> respond)
     {
-        null => own with { Error = list.Unknown(number) },
-        { Version: null } lost => own with { Error = RevisionList.NotKept(lost) },
-        var revision => own with { Version = revision.Version },
-    };
+        var setup = Setups().Find(s => s.Name == request.Resource);
+        var own = new FileResponse(services.Self)
+        {
+            TakesCommits = true,
+            IsPassive = setup is null ? null : !services.IsStarted(setup),
+        };
+        if (request.Resource is not null && setup is null)
+        {
+            respond(own with { Error = $"{FileCommand.NoBalancer} '{request.Resource}'", LacksResource = true });
+            return;
+        }
+
+        if (command == FileCommand.Stage && request.How is null)
+        {
+            respond(own with { Error = "it runs a later release; finish the upgrade first" });
+            return;
+        }
+
+        void Fail(string error) => respond(own with { Error = error });
+        services.Exchange.Need(request.Version ?? "", problem =>
+        {
+            if (problem is not null)
+            {
+                Fail(problem);
+            }
+            else if (command == FileCommand.Stage && setup is not null)
+            {
+                Stage(request, setup, own, respond);
+            }
+            else
+            {
+                services.Worker.RunOrGiveUp(Comparison(command, request, setup, own), respond, Fail);
+            }
+        });
+    }
+
+    private FileResponse NameRevision(BalancerSetup setup, int number, FileResponse own)
+    {
+        var list = services.LogOf(setup.Name).Revisions;
+        return list.Find(number) switch
+        {
+            null => own with { Error = list.Unknown(number) },
+            { Version: null } lost => own with { Error = RevisionList.NotKept(lost) },
+            var revision => own with { Version = revision.Version },
+        };
+    }
 
     private void Explain(FileRequest request, BalancerSetup setup, Action<FileResponse> respond)
     {
         var own = new FileResponse(services.Self);
         var floatingIps = daemon.Addresses?.Hosts.Select(static h => h.Kernel?.Address?.ToString()).OfType<string>();
-        var url = request.Url! with { FloatingIps = [.. floatingIps ?? []] };
-        var trials = TrialsOf(setup);
+        var job =
+            new CandidateJob(setup.Arguments) { Url = request.Url! with { FloatingIps = [.. floatingIps ?? []] } };
+        var newBuilder = services.Builder(setup);
         if (request.Revision is not { } number)
         {
-            Ask(null);
+            Ask(static () => null);
             return;
         }
 
-        var named = NameRevision(HostOf(setup.Name).Revisions.List, number, own);
+        var named = NameRevision(setup, number, own);
         if (named.Version is not { } version)
         {
             respond(named);
@@ -163,57 +154,53 @@ internal sealed class FileSteps(
         {
             if (problem is null)
             {
-                Ask(version);
+                Ask(() => IndexOf(version, newBuilder()));
                 return;
             }
 
             respond(own with { Error = problem });
         });
 
-        void Ask(string? files) =>
-            services.Worker.Run(() => own with { Trial = trials.Explain(files, url) }, respond, Failure(respond));
+        void Ask(Func<string?> tree) => services.Worker.RunOrGiveUp(
+            () => own with { Trial = AskCandidates(job with { Tree = tree() }) }, respond,
+            error => respond(own with { Error = error }));
     }
 
-    private CandidateTrials TrialsOf(BalancerSetup setup) => new(trial, _store, setup, services.LocalFilesOf(setup));
+    private string IndexOf(string version, TreeBuilder builder) => services.Trees.Scratch(
+        builder.Plan(_store.Open(version), builder.Served?.Files ?? FileTree.Empty, OwnFileRules.KeepAll));
 
-    /// <summary>Prepares the worker's trial of a version. Only an active node has recent requests.</summary>
-    private Func<CandidateReport?> Trial(FileRequest request, BalancerSetup setup, FileStage stage)
+    private CandidateReport AskCandidates(CandidateJob job) => FileWorker.WaitForChild(() => trial.AskCandidates(job));
+
+    /// <summary>Prepares the worker's trial of a tree. Only an active node has recent requests.</summary>
+    private Func<StoredTree?, StoredTree, CandidateReport> Trial(BalancerSetup setup)
     {
-        var trials = request.NeedsTrial && stage.IsStarted ? TrialsOf(setup) : null;
-        string socket = Path.Combine(daemon.RunDirectory, $"balancer-{setup.Resource}.sock");
-        List<ProbeOrigin> probes =
-        [
-            .. from node in Probes()
-               from report in node.Reports
-               select new ProbeOrigin(node.Node, report.Probe, node.Sources),
-        ];
-        return () => trials?.Compare(stage.Snapshot, request.Version!, socket, probes);
+        var job = new CandidateJob(setup.Arguments)
+        {
+            SampleSocket = Path.Combine(daemon.RunDirectory, $"balancer-{setup.Resource}.sock"),
+            Probes =
+            [
+                .. from node in Probes()
+                   from report in node.Reports
+                   select new ProbeOrigin(node.Node, report.Probe, node.Sources),
+            ],
+        };
+        string Index(StoredTree tree) => services.Trees.Pointers.IndexOf(setup.Name, tree.Name);
+        return (served, next) => served is null ? new("the files that are being served are not stored")
+            : AskCandidates(job with { ServedTree = Index(served), Tree = Index(next) });
     }
 
-    /// <summary>Prepares the worker's job.</summary>
+    /// <summary>
+    /// Prepares the worker's job: a version of the disk as it is, for a comparison or a copy. A join gets the head.
+    /// </summary>
     private Func<FileResponse> Packing(FileRequest request, BalancerSetup? setup, FileResponse response)
     {
+        string? head = setup is not null && request.WithKeys ? services.LogOf(setup.Name).Head?.Version : null;
         var local = services.LocalFilesOf(setup);
-        long stamp = services.Journal.NextStamp();
         bool withKeys = request.WithKeys && services.IsRingEncrypted();
-        string? applied = setup is null ? null : services.Applied(setup.Name)?.Version;
-        return () =>
+        return () => response with
         {
-            bool isApply = request.WithKeys;
-            if (isApply && setup is not null)
-            {
-                tools.CheckAhead(setup, FileInstaller.StageVariables(request));
-            }
-
-            var set = local.PackShared(Named(setup, request), withKeys);
-            return response with
-            {
-                Version = _store.Save(set.ToBytes()),
-                Content = set.ContentDigest(),
-                Times = new FileTimes(services.Hub.Self, stamp, set.ChangeTimes()),
-                IsApplied = applied is not null && _store.Has(applied)
-                    && set.HasSameFiles(FileSet.Read(_store.Load(applied))),
-            };
+            Version = head is not null && _store.Has(head) ? head
+                : _store.Save(local.PackShared(Named(setup, request), withKeys).ToBytes()),
         };
     }
 
@@ -225,38 +212,67 @@ internal sealed class FileSteps(
             return File.Exists(request.File) ? [request.File] : throw new IOException($"{request.File}: no such file");
         }
 
-        var (files, problem) = tools.Check(setup);
+        var (files, problem) = services.Tools.Check(setup);
         return problem is null || !request.WithKeys ? files.Paths : throw new IOException(problem);
     }
 
-    /// <summary>Prepares the worker's comparison of a version with this node's files.</summary>
-    private Func<(FileInstaller, FileResponse)> Comparison(FileRequest request, BalancerSetup? setup)
+    /// <summary>Prepares the worker's comparison of a version with this node's disk.</summary>
+    private Func<FileResponse> Comparison(string command, FileRequest request, BalancerSetup? setup, FileResponse own)
     {
-        var open = Open(request, setup);
-        string node = services.Self;
-        bool runs = setup is not null && _context.RoleOf(setup.Resource) != BalancerRole.None;
+        var open = services.Installer(setup);
+        var newBuilder = setup is null ? null : services.Builder(setup);
         return () =>
         {
-            var installer = open();
-            return (installer, new FileResponse(node)
+            var version = _store.Open(request.Version ?? "");
+            var installer = open(version);
+            installer.Present = setup is null ? [] : services.Tools.Check(setup).Files.Paths;
+            var response = own with { Difference = installer.Difference(own.Node) };
+            if (command == FileCommand.Copy)
             {
-                Difference = installer.Difference(node),
-                Unloaded = runs ? FileSurvey.Describe(installer.Unloaded) : null,
-            });
+                installer.Install();
+            }
+
+            if (newBuilder?.Invoke() is not { Served.Files: { } served } builder)
+            {
+                return response;
+            }
+
+            var edits = FileSurvey.Uncommitted(DiskEdits.Find(builder), services.NotesOf(builder.Setup.Name));
+            return response with
+            {
+                Unloaded = FileSurvey.Describe(edits),
+                Uncommitted = installer.DifferenceFromServed(served),
+            };
         };
     }
 
-    private void Stage(FileRequest request, BalancerSetup setup, Action<FileResponse> respond)
+    private void Stage(FileRequest request, BalancerSetup setup, FileResponse own, Action<FileResponse> respond)
     {
-        var compare = Comparison(request, setup);
-        var stage = NewStage(request, setup);
-        var trial = Trial(request, setup, stage);
-        services.Worker.Run(() =>
+        var newBuilder = services.Builder(setup);
+        var open = services.Installer(setup);
+        var askCandidates = request.NeedsTrial && own.IsPassive == false ? Trial(setup) : null;
+        var log = services.LogOf(setup.Name);
+        bool isSettled = log.ResultOf(services.Hub.Self) is { Error: null };
+        _checked.Remove(setup.Name, out var draft);
+        own = own with { StandbyError = _context.StateOf(setup.Resource).StandbyError };
+        services.Worker.RunOrGiveUp(() =>
         {
-            var (installer, compared) = compare();
-            var staged = stage.Run(installer, compared);
-            return stage.CheckBeforeReload is null ? staged : staged with { Trial = trial() };
-        }, staged => respond(WithLosses(staged, setup, stage.CheckBeforeReload)), Failure(respond));
+            var builder = newBuilder();
+            var stage = new FileStage(services, builder, request, own)
+            {
+                IsSettled = isSettled,
+                OpenInstaller = open,
+                DraftLines = draft.Tree is not null && draft.Tree == request.Draft?.Tree ? draft.Lines : null,
+            };
+            var staged = stage.Run();
+            if (staged.Error is not null || stage.Changed is not { } tree)
+            {
+                return (Response: staged, Lines: null);
+            }
+
+            return (Response: staged with { Trial = askCandidates?.Invoke(builder.Served, tree) }, stage.Lines);
+        }, staged => respond(WithLosses(staged.Response, setup, staged.Lines)),
+        error => respond(own with { Error = error }));
     }
 
     /// <param name="output">What the check has written, or null if the balancer would not be reloaded.</param>
@@ -272,28 +288,9 @@ internal sealed class FileSteps(
         var renewals = CertificateWarnings.Renewals(running, output, now);
         return staged with
         {
-            BreaksCertificate = CertificateWarnings.Of(running, output, now).Count > 0,
+            LostCertificates = CertificateWarnings.Losses(running, output, now),
             Warnings = [.. staged.Warnings!, .. _context.ReloadLosses(setup.Resource, output)],
-            StandbyError = _context.StateOf(setup.Resource).StandbyError,
             Renewals = [.. renewals.Select(static renewal => new CertificateRenewal(renewal.File, renewal.NotAfter))],
-        };
-    }
-
-    private FileStage NewStage(FileRequest request, BalancerSetup setup)
-    {
-        uint self = services.Hub.Self;
-        var state = _context.StateOf(setup.Resource);
-        return new(request, setup, services.LocalFilesOf(setup), _store)
-        {
-            IsStarted = services.IsStarted(setup),
-            IsSettled = rollout.ProblemOf(setup.Name, self, filesDiffer: true) is null,
-            IsAhead = request.Times is { } times
-                && rollout.HasMissed(setup.Name, times.Node) && !rollout.HasMissed(setup.Name, self),
-            LastInstalledAt = rollout.LastInstalledAt(setup.Name),
-            StandbyFailsSince = state.StandbyError is null ? null : Journal.StampOf(state.FailsSince),
-            Served = comparison.Served,
-            Snapshot = HostOf(setup.Name).Revisions.Served?.Version,
-            WithKeys = services.IsRingEncrypted(),
         };
     }
 }

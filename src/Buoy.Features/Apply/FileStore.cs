@@ -13,13 +13,8 @@ internal sealed class FileStore(string directory)
     private const int MaxCopies = 20;
 
     private readonly RevisionStore _revisions = new(Path.Combine(directory, "revisions"));
-    private (string? Version, FileSet? Files) _outline;
-
-    /// <summary>Where a version is laid out for a check.</summary>
-    public string Staging => Path.Combine(directory, "staging");
-
-    /// <summary>Where versions are laid out for candidates.</summary>
-    public string Trials => Path.Combine(directory, "trial");
+    /// <summary>The directory in which each content lies once, under its digest.</summary>
+    public string Contents => _revisions.Contents;
 
     private string Replaced => Path.Combine(directory, "replaced");
 
@@ -27,34 +22,25 @@ internal sealed class FileStore(string directory)
 
     public bool Has(string version) => File.Exists(PathOf(version)) || _revisions.Has(version);
 
-    /// <summary>Stores the files of a revision, and returns their version.</summary>
-    public string Keep(byte[] bytes)
+    public void CreateDirectory() => Directory.CreateDirectory(directory, FilePermissions.UserBits);
+
+    /// <returns>Its digest.</returns>
+    public string AddContent(ReadOnlyMemory<byte> content)
     {
-        string version = VersionOf(bytes);
-        Directory.CreateDirectory(directory, FilePermissions.UserBits);
-        _revisions.Add(version, bytes);
-        return version;
+        CreateDirectory();
+        return _revisions.AddContent(content);
     }
 
-    /// <summary>
-    /// Keeps a version that is here already as a revision. Returns whether this node has all its keys.
-    /// </summary>
+    /// <summary>Keeps a version as a revision. Returns false if this node does not have it.</summary>
     public bool Keep(string version)
     {
-        if (!_revisions.Has(version))
+        if (!_revisions.Has(version) && Has(version))
         {
-            Keep(Load(version));
+            _revisions.Add(version, Load(version));
         }
 
-        return _revisions.CompleteKeys(version);
+        return Has(version);
     }
-
-    /// <summary>Returns a version's paths and digests. Its contents may be left out.</summary>
-    public FileSet Outline(string version) => _outline.Version == version ? _outline.Files! : Open(version);
-
-    /// <summary>The next revision is compared with this one, which then need not be read again.</summary>
-    public void NoteOutline(string version, FileSet files) =>
-        _outline = (version, new FileSet([.. files.Items.Select(static item => item with { Content = null })]));
 
     /// <summary>Reads a version for this node's own use, with the keys that only this node has kept.</summary>
     public FileSet Open(string version)
@@ -131,11 +117,10 @@ internal sealed class FileStore(string directory)
         return root;
     }
 
-    /// <param name="applied">The versions that the last applies name.</param>
-    /// <param name="revisions">The versions of all revisions.</param>
-    public void Prune(IReadOnlySet<string?> applied, IReadOnlySet<string?> revisions)
+    /// <param name="named">The versions that commits and revisions name.</param>
+    /// <param name="contents">The contents that trees name.</param>
+    public void Prune(IReadOnlySet<string?> named, IReadOnlySet<string> contents)
     {
-        var named = applied.Union(revisions).ToHashSet();
         foreach (string file in Directory.Exists(directory) ? Directory.GetFiles(directory) : [])
         {
             string version = Path.GetFileName(file);
@@ -147,7 +132,7 @@ internal sealed class FileStore(string directory)
             }
         }
 
-        _revisions.Prune(named);
+        _revisions.Prune(named, contents);
     }
 
     /// <summary>
@@ -155,10 +140,9 @@ internal sealed class FileStore(string directory)
     /// its keys. Its other replaced files may be the only copy of an edit, so they stay.
     /// </summary>
     /// <param name="isLast">No balancer is left, so the versions of refused applies need not wait either.</param>
-    public void Purge(
-        IReadOnlySet<string?> versions, IReadOnlySet<string?> applied, IReadOnlySet<string?> revisions, bool isLast)
+    public void Purge(IReadOnlySet<string?> versions, IReadOnlySet<string?> kept, IReadOnlySet<string> contents,
+        bool isLast)
     {
-        var kept = applied.Union(revisions).ToHashSet();
         if (Directory.Exists(Replaced))
         {
             var paths = PathsOf(versions.Except(kept)).Except(PathsOf(kept)).ToList();
@@ -178,13 +162,7 @@ internal sealed class FileStore(string directory)
             }
         }
 
-        // These are left only if a daemon was killed during an apply.
-        foreach (string tree in ((string[])[Staging, Trials]).Where(tree => isLast && Directory.Exists(tree)))
-        {
-            Directory.Delete(tree, recursive: true);
-        }
-
-        Prune(applied, revisions);
+        Prune(kept, contents);
     }
 
     private HashSet<string> PathsOf(IEnumerable<string?> versions)
@@ -194,7 +172,7 @@ internal sealed class FileStore(string directory)
         {
             try
             {
-                paths.UnionWith(Outline(version).Items.Select(static item => item.Path));
+                paths.UnionWith(Open(version).Items.Select(static item => item.Path));
             }
             catch (IOException)
             {

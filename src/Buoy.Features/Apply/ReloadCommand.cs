@@ -2,12 +2,11 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Terminal;
 
 namespace Buoy.Features.Apply;
 
-/// <summary>
-/// <c>buoy reload</c>: the balancers of this node, or of all, load their changed haproxy.cfg; no request fails.
-/// </summary>
+/// <summary><c>buoy reload</c>: commits what has changed on this node, without a question.</summary>
 internal static class ReloadCommand
 {
     public static Command Create()
@@ -16,11 +15,14 @@ internal static class ReloadCommand
         {
             Description = "haproxy resource (default: all)", DefaultValueFactory = static _ => null,
         };
-        var all = new Option<bool>("--all-nodes") { Description = "on every node, as crm resource reload does" };
+        var all = new Option<bool>("--all-nodes")
+        {
+            Description = "commit each other node's changes too, as crm resource reload does",
+        };
         var root = new Command(
             "reload",
-            "Checks this node's haproxy.cfg and loads it where its balancer runs. If the file has errors, the previous "
-                + "one stays in effect and the exit status is 1.")
+            "Commits what has changed in this node's haproxy.cfg and its files, on all nodes. It never asks. If the "
+                + "files have errors or do harm, the previous ones stay in effect and the exit status is 1.")
         {
             resource, all,
         };
@@ -33,10 +35,11 @@ internal static class ReloadCommand
         using var connection = new ControlConnection(null);
         try
         {
-            Console.Write(connection.Call(
-                ControlCommand.ReloadResource, null,
-                [.. resource is null ? (ReadOnlySpan<(string, string)>)[] : [("resource", resource)],
-                    .. all ? (ReadOnlySpan<(string, string)>)[] : [("local", "1")]]));
+            List<(string, string)> arguments = [("by", ApplyClient.User)];
+            arguments.AddRange(resource is null ? [] : [("resource", resource)]);
+            arguments.AddRange(all ? [] : [("local", "1")]);
+            Console.Write(
+                TerminalSecrets.ForOutput(connection.Call(ControlCommand.ReloadResource, null, [.. arguments])));
             return 0;
         }
         catch (CibException e)

@@ -13,25 +13,40 @@ namespace Buoy.Features.Apply;
 /// <param name="Id">The id of the tool's request.</param>
 /// <param name="Resource">The resource to reload, or null for all that can be reloaded.</param>
 /// <param name="Node">The name of the node that responds.</param>
-internal sealed record ReloadMessage(uint Origin, long Id, string? Resource, string? Node, List<ReloadResult>? Results);
+internal sealed record ReloadMessage(uint Origin, long Id, string? Resource, string? Node, List<ReloadResult>? Results)
+{
+    /// <summary>The resources whose processes are not replaced if the node has nothing to commit.</summary>
+    public IReadOnlyList<string>? OnlyCommitted { get; init; }
+
+    /// <summary>The origin has reloaded already.</summary>
+    public bool SparesOrigin { get; init; }
+}
 
 /// <summary>JSON of a reload's messages.</summary>
 [JsonSerializable(typeof(ReloadMessage))]
 internal sealed partial class ReloadJson : JsonSerializerContext;
 
+/// <summary>Commits this node's changes of a resource's files. It calls back with null if there are none.</summary>
+/// <param name="mayBeSkipped">It is no failure if the node has only edits that were refused before.</param>
+internal delegate void ReloadCommit(string resource, string? user, bool mayBeSkipped, Action<ReloadResult?> done);
+
 /// <summary>
-/// Reloads the programs of resources on all nodes, or only on this one. Each node checks its own files, the node where
-/// the resource runs loads them, and the tool that asked gets every node's result. The cluster's state does not change,
-/// and nothing is stopped.
+/// Serves every kind of reload. A node commits what has changed on its disk. If nothing has, it only replaces its
+/// process, which then has the present variables and addresses of names, and no runtime state. A reload of all nodes
+/// begins on the one that was asked, so that the others find its changes committed.
 /// </summary>
 internal sealed class ReloadHost(
     EventLoop loop, IClusterEngine engine, IAgentExecutor executor, Action<byte[]> send,
-    Action<long, ControlResponse> reply) : IDaemonPart
+    Action<long, ControlResponse> reply, ReloadCommit commit) : IDaemonPart
 {
     private const byte KindByte = (byte)RingMessageKind.Reload;
+    private const int Ok = 0, NotRunning = 7;
 
-    /// <summary>Longer than a node needs to check its configuration and start the program.</summary>
-    private const int TimeoutMs = 40_000;
+    /// <summary>Longer than a node needs for a commit and its way back.</summary>
+    private const int TimeoutMs = 3 * FileExchange.TimeoutMs;
+
+    /// <summary>A daemon that has just started learns of its balancers from their first operations.</summary>
+    private const int StartWaitMs = 30_000, StartPollMs = 100;
 
     private readonly Dictionary<long, PendingReload> _open = [];
     private IReadOnlyList<ViewMember> _members = [];
@@ -39,7 +54,13 @@ internal sealed class ReloadHost(
     private sealed record PendingReload(HashSet<uint> Missing, string? Resource)
     {
         public SortedDictionary<string, List<ReloadResult>> Responses { get; } = new(StringComparer.Ordinal);
+
+        /// <summary>A restart follows, so it does not matter whether any node knows the resource.</summary>
+        public bool OnlyCommits { get; init; }
     }
+
+    /// <summary>Whether the CIB has a balancer.</summary>
+    public required Func<bool> HasBalancer { get; init; }
 
     public RingMessageKind? Kind => RingMessageKind.Reload;
 
@@ -50,30 +71,12 @@ internal sealed class ReloadHost(
             return false;
         }
 
-        Ask(id, request);
+        AskWhenReady(id, request, EventLoop.Now + StartWaitMs);
         return true;
     }
 
-    /// <summary>Starts the reload that a tool has requested.</summary>
-    private void Ask(long id, ControlRequest r)
-    {
-        string? resource = r.Arguments.GetValueOrDefault("resource");
-        bool local = r.Arguments.ContainsKey("local");
-        var asked = new PendingReload(local ? [] : [.. _members.Select(static m => m.NodeId)], resource);
-        if (local)
-        {
-            executor.Reload(resource, refusesDamagedPem: true, results =>
-            {
-                asked.Responses[engine.LocalNodeName] = [.. results];
-                reply(id, Summarize(asked));
-            });
-            return;
-        }
-
-        _open[id] = asked;
-        Send(new ReloadMessage(engine.LocalNodeId, id, resource, null, null));
-        _ = loop.Schedule(TimeoutMs, () => End(id));
-    }
+    /// <summary>Called after SIGUSR2. The log has the result.</summary>
+    public void ReloadUnasked(string resource) => ReloadHere(resource, null, static _ => true, static _ => { });
 
     /// <summary>Stops waiting for the responses of nodes that have left.</summary>
     public void OnView(ClusterView view)
@@ -94,17 +97,97 @@ internal sealed class ReloadHost(
             return;
         }
 
-        if (reload.Results is null)
+        bool isOrigin = reload.Origin == engine.LocalNodeId;
+        if (reload.Results is null && !(isOrigin && reload.SparesOrigin))
         {
-            executor.Reload(reload.Resource, refusesDamagedPem: true,
-                results => Send(reload with { Node = engine.LocalNodeName, Results = [.. results] }));
+            ReloadHere(reload.Resource, null, resource => reload.OnlyCommitted?.Contains(resource) != true,
+                results => Send(reload with { Node = engine.LocalNodeName, Results = results }));
         }
-        else if (reload.Origin == engine.LocalNodeId && _open.TryGetValue(reload.Id, out var asked))
+        else if (reload.Results is not null && isOrigin && _open.TryGetValue(reload.Id, out var asked))
         {
             asked.Responses[reload.Node ?? ""] = reload.Results;
             asked.Missing.Remove(sender);
             EndWhenAll(reload.Id, asked);
         }
+    }
+
+    private void AskWhenReady(long id, ControlRequest request, long deadline)
+    {
+        if (executor.Reloadable.Count > 0 || !request.Arguments.ContainsKey("local") || !HasBalancer())
+        {
+            Ask(id, request);
+        }
+        else if (EventLoop.Now < deadline)
+        {
+            _ = loop.Schedule(StartPollMs, () => AskWhenReady(id, request, deadline));
+        }
+        else
+        {
+            reply(id, new(ControlStatus.Error, "", "this node has not joined its cluster, so nothing was committed"));
+        }
+    }
+
+    /// <summary>Starts the reload that a tool has requested.</summary>
+    private void Ask(long id, ControlRequest request)
+    {
+        string? resource = request.Arguments.GetValueOrDefault("resource");
+        var asked = new PendingReload([], resource) { OnlyCommits = request.Arguments.ContainsKey("commit-only") };
+        ReloadHere(resource, request.Arguments.GetValueOrDefault("by"), _ => !asked.OnlyCommits, results =>
+        {
+            asked.Responses[engine.LocalNodeName] = results;
+            bool goesOn = !request.Arguments.ContainsKey("local") && results.TrueForAll(IsGood);
+            asked.Missing.UnionWith(goesOn ? _members.Select(static m => m.NodeId) : []);
+            asked.Missing.Remove(engine.LocalNodeId);
+            _open[id] = asked;
+            if (asked.Missing.Count == 0)
+            {
+                End(id);
+                return;
+            }
+
+            var committed = results.Where(static r => r.Output is not null).Select(static r => r.Resource);
+            Send(new ReloadMessage(engine.LocalNodeId, id, resource, null, null)
+            {
+                OnlyCommitted = asked.OnlyCommits && resource is not null ? [resource] : [.. committed],
+                SparesOrigin = true,
+            });
+            _ = loop.Schedule(TimeoutMs, () => End(id));
+        });
+    }
+
+    /// <param name="replaces">Whether a resource without a change gets a new process.</param>
+    private void ReloadHere(string? resource, string? user, Func<string, bool> replaces,
+        Action<List<ReloadResult>> done)
+    {
+        var open = new Queue<string>(executor.Reloadable.Where(known => resource is null || known == resource));
+        List<ReloadResult> results = [];
+        void Next()
+        {
+            if (!open.TryDequeue(out string? next))
+            {
+                done(results);
+                return;
+            }
+
+            commit(next, user, !replaces(next), committed =>
+            {
+                if (committed is null && replaces(next))
+                {
+                    executor.Reload(next, refusesDamagedPem: true, Add);
+                    return;
+                }
+
+                Add(committed is null ? [] : [committed]);
+            });
+        }
+
+        void Add(IReadOnlyList<ReloadResult> more)
+        {
+            results.AddRange(more);
+            Next();
+        }
+
+        Next();
     }
 
     private void Send(ReloadMessage reload) =>
@@ -126,47 +209,41 @@ internal sealed class ReloadHost(
         }
     }
 
+    private static bool IsGood(ReloadResult result) => result.Rc is Ok or NotRunning;
+
+    private static string Describe(ReloadResult r) => r.Rc switch
+    {
+        Ok => $"{r.Resource} has loaded its configuration",
+        NotRunning when r.Reason.Length > 0 => $"{r.Resource} does not run here",
+        NotRunning => $"{r.Resource} does not run here; its configuration is good",
+        _ => $"{r.Resource} keeps its previous configuration: {r.Reason}",
+    };
+
     /// <summary>
     /// Builds the response, with a line for each node. It is an error if a node could not reload, or none knows the
     /// resource.
     /// </summary>
     private static ControlResponse Summarize(PendingReload asked)
     {
-        const int Ok = 0, NotRunning = 7;
-        var good = new List<string>();
-        var bad = new List<string>();
-        var warnings = new List<string>();
-        foreach (var (node, results) in asked.Responses)
+        List<string> good = [], bad = [], warnings = [];
+        foreach (var (node, r) in asked.Responses.SelectMany(static n => n.Value, static (n, r) => (n.Key, r)))
         {
-            foreach (var r in results)
+            warnings.AddRange(r.Warnings.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+            if (r is { Rc: NotRunning, Reason.Length: > 0 })
             {
-                warnings.AddRange(r.Warnings.Split('\n', StringSplitOptions.RemoveEmptyEntries));
-                if (r is { Rc: NotRunning, Reason.Length: > 0 })
-                {
-                    warnings.Add($"the waiting balancer on {node} cannot load the files: {r.Reason}");
-                }
-
-                var lines = r.Rc is Ok or NotRunning ? good : bad;
-                lines.Add($"{node}: " + r.Rc switch
-                {
-                    Ok => $"{r.Resource} has loaded its configuration",
-                    NotRunning when r.Reason.Length > 0 => $"{r.Resource} does not run here",
-                    NotRunning => $"{r.Resource} does not run here; its configuration is good",
-                    _ => $"{r.Resource} keeps its previous configuration: {r.Reason}",
-                });
+                warnings.Add($"the waiting balancer on {node} cannot load the files: {r.Reason}");
             }
+
+            var lines = IsGood(r) ? good : bad;
+            lines.AddRange(
+                [.. (r.Output ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries), $"{node}: {Describe(r)}"]);
         }
 
         bad.AddRange(asked.Missing.Select(static n => $"node {n} does not respond"));
         if (good.Count + bad.Count == 0)
         {
-            if (asked.Resource is null)
-            {
-                return new ControlResponse(ControlStatus.Ok);
-            }
-
-            return new ControlResponse(ControlStatus.NoSuchObject, "",
-                $"no node has a program of '{asked.Resource}' that can reload");
+            return asked.Resource is null || asked.OnlyCommits ? new(ControlStatus.Ok)
+                : new(ControlStatus.NoSuchObject, "", $"no node has a program of '{asked.Resource}' that can reload");
         }
 
         string done = string.Concat(good.Select(static l => l + "\n"));

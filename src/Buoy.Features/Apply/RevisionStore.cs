@@ -21,7 +21,10 @@ internal sealed class RevisionStore(string directory)
     private const int Format = 1;
     private const string ManifestEnd = ".json";
 
-    private string Contents => Path.Combine(directory, "contents");
+    private IReadOnlySet<string> _ofTrees = new HashSet<string>();
+    private bool _hasNewContents = true;
+
+    public string Contents => Path.Combine(directory, "contents");
 
     public bool Has(string version) => File.Exists(ManifestOf(version));
 
@@ -32,8 +35,7 @@ internal sealed class RevisionStore(string directory)
             return;
         }
 
-        Directory.CreateDirectory(directory, FilePermissions.UserBits);
-        Directory.CreateDirectory(Contents, FilePermissions.UserBits);
+        CreateDirectories();
         List<ManifestPart> parts = [];
         int end = 0;
         foreach (var (start, length) in FileSet.ContentRanges(bytes))
@@ -47,18 +49,6 @@ internal sealed class RevisionStore(string directory)
         AtomicFile.Write(ManifestOf(version),
             file => JsonSerializer.Serialize(file, manifest, SharingJson.Default.VersionManifest),
             AtomicFile.OwnerOnly, flush: true);
-    }
-
-    /// <summary>Takes the keys that a version still lacks from the disk. Returns whether it has all of them.</summary>
-    public bool CompleteKeys(string version)
-    {
-        var keys = ReadManifest(ManifestOf(version))?.Keys ?? [];
-        if (!keys.All(HasContent))
-        {
-            AddOwnKeys(FileSet.Read(Load(version)));
-        }
-
-        return keys.All(HasContent);
     }
 
     /// <summary>A damaged version is removed, so that it is fetched from another node the next time.</summary>
@@ -100,17 +90,20 @@ internal sealed class RevisionStore(string directory)
         return null;
     }
 
-    /// <summary>Removes all other versions, and the contents that only those had.</summary>
-    public void Prune(IReadOnlySet<string?> kept)
+    /// <summary>Removes all other versions, and the contents that neither these nor the trees have.</summary>
+    public void Prune(IReadOnlySet<string?> kept, IReadOnlySet<string> ofTrees)
     {
         string[] files = Directory.Exists(directory) ? Directory.GetFiles(directory) : [];
         var manifests = files.ToLookup(file => kept.Contains(Path.GetFileNameWithoutExtension(file)));
-        if (!manifests[false].Any())
+        bool hasLostTree = !ofTrees.IsSupersetOf(_ofTrees);
+        _ofTrees = ofTrees;
+        if (!Directory.Exists(Contents) || !(manifests[false].Any() || _hasNewContents || hasLostTree))
         {
             return;
         }
 
-        HashSet<string?> used = [];
+        _hasNewContents = false;
+        HashSet<string?> used = [.. ofTrees];
         foreach (var manifest in manifests[true].Select(ReadManifest).OfType<VersionManifest>())
         {
             used.UnionWith(manifest.Parts.Select(static part => part.Content).Concat(manifest.Keys));
@@ -154,12 +147,23 @@ internal sealed class RevisionStore(string directory)
         return keys.ConvertAll(static key => key.Digest);
     }
 
-    private string AddContent(ReadOnlyMemory<byte> content)
+    private void CreateDirectories()
     {
+        Directory.CreateDirectory(directory, FilePermissions.UserBits);
+        Directory.CreateDirectory(Contents, FilePermissions.UserBits);
+    }
+
+    /// <returns>Its digest.</returns>
+    public string AddContent(ReadOnlyMemory<byte> content)
+    {
+        FileWorker.NoteProgress();
         string digest = DigestOf(content.Span);
         var file = new FileInfo(Path.Combine(Contents, digest));
         if (!file.Exists || file.Length != content.Length)
         {
+            CreateDirectories();
+            _hasNewContents = true;
+
             // A flush for each of thousands of certificates would take minutes. Load verifies the digest.
             AtomicFile.Write(file.FullName, stream => stream.Write(content.Span), AtomicFile.OwnerOnly, flush: false);
         }

@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Agents;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
 using Buoy.Replication;
@@ -10,19 +11,23 @@ namespace Buoy.Features.Apply;
 /// Removes from this node's store what no balancer needs. Each node removes a deleted balancer's files by itself. Its
 /// entries in the journal go only when all nodes are online, so a node that still has the balancer can give them back.
 /// </summary>
-internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionRecorder> revisionsOf)
+internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost> hostOf)
 {
     private static readonly string[] KindsOfEntries =
     [
         ClusterJournal.Applied, ClusterJournal.Result, ClusterJournal.Verdict, ClusterJournal.Revisions,
-        ClusterJournal.Renewals,
+        ClusterJournal.Renewals, ClusterJournal.Commit, ClusterJournal.Installed, ClusterJournal.Judged,
+        ClusterJournal.Refused, ClusterJournal.Dismissed,
     ];
+
+    private static readonly string[] KindsWithFiles =
+        [ClusterJournal.Revisions, ClusterJournal.Commit, ClusterJournal.Applied];
 
     private readonly BalancerDeletions _deletions = new();
 
     /// <summary>The versions of each absent balancer. They outlast its entries, which another node may end.</summary>
     private readonly Dictionary<string, HashSet<string?>> _absent = [];
-    private readonly HashSet<string> _deleted = [];
+    private readonly HashSet<string> _deleted = [], _renamed = [];
     private bool _hasBalancers = true;
 
     public void OnView() => _deletions.Doubt();
@@ -43,6 +48,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
         }
 
         _deleted.IntersectWith(absent);
+        _renamed.IntersectWith(absent);
         _absent.Keys.Where(current.Resources.Contains).ToList().ForEach(name => _absent.Remove(name));
         bool areAllOnline = !cluster.Nodes.Except(services.Online).Any();
         absent.ForEach(name => ObserveAbsent(name, areAllOnline));
@@ -53,16 +59,16 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
     public void Prune()
     {
         PurgeEnded();
-        var (applied, revisions) = Needed();
-        Run(() => services.Store.Prune(applied, revisions));
+        var (versions, trees) = Needed();
+        Run(() => services.Store.Prune(versions, services.Trees.Prune(trees)));
     }
 
     private void ObserveAbsent(string name, bool areAllOnline)
     {
-        _absent[name] = [.. AppliedVersions(name), .. RevisionVersions(name)];
+        _absent[name] = [.. VersionsOf(name)];
         if (!_deleted.Contains(name) && _deletions.NewNameOf(name) is { } newName)
         {
-            revisionsOf(newName).Publish([.. revisionsOf(name).List.All]);
+            Rename(name, newName);
         }
 
         if (!_deletions.IsDeleted(name, EventLoop.Now))
@@ -83,6 +89,21 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
         }
     }
 
+    /// <summary>The revisions keep their order, and the last one becomes the new name's head.</summary>
+    private void Rename(string name, string newName)
+    {
+        var log = services.LogOf(newName);
+        if (log.Head is null or { IsStart: true, Parent: 0 } && _renamed.Add(name))
+        {
+            var revisions = services.LogOf(name).Revisions;
+            log.Publish([.. revisions.All]);
+            if (revisions.Current is { Version: not null } current)
+            {
+                hostOf(newName).Adopt(current);
+            }
+        }
+    }
+
     /// <summary>Another node may have ended the entries before this one's own wait was over.</summary>
     private void PurgeEnded()
     {
@@ -96,10 +117,14 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
     private void Purge(string name)
     {
         var versions = _absent[name];
-        var (applied, revisions) = Needed();
-        bool isLast = !_hasBalancers && applied.Count + revisions.Count == 0;
-        Run(() => services.Store.Purge(versions, applied, revisions, isLast));
-        revisionsOf(name).Forget();
+        var (kept, trees) = Needed();
+        bool isLast = !_hasBalancers && kept.Count == 0;
+        Run(() =>
+        {
+            services.DropTrees(name);
+            services.Store.Purge(versions, kept, services.Trees.Prune(trees), isLast);
+        });
+        hostOf(name).Keeper.Forget();
     }
 
     private void Run(Action work) => services.Worker.Run(() =>
@@ -108,22 +133,34 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, RevisionR
         return true;
     }, static _ => { }, services.Warn);
 
-    private (HashSet<string?> Applied, HashSet<string?> Revisions) Needed()
+    private (HashSet<string?> Versions, HashSet<string> Trees) Needed()
     {
         var names = Stored().Except(_deleted).ToList();
-        return ([.. names.SelectMany(AppliedVersions)], [.. names.SelectMany(RevisionVersions)]);
+        var trees = from name in names
+                    from commit in Unmerged(name)
+                    from byNode in new[] { commit.Trees, commit.Run?.WayBack?.Trees }
+                    select byNode?.GetValueOrDefault(services.Self);
+        return ([.. names.SelectMany(VersionsOf)], [.. trees.OfType<string>()]);
     }
 
-    /// <summary>The names of the balancers that have revisions or an apply.</summary>
-    private IEnumerable<string> Stored() => services.Journal.All(ClusterJournal.Revisions)
-        .Concat(services.Journal.All(ClusterJournal.Applied))
-        .Select(static entry => entry.Key.Split(Journal.Separator)[1]).Distinct().Where(HasEntries);
+    /// <summary>The names of the balancers that have revisions, or an apply of an earlier release.</summary>
+    public IEnumerable<string> Stored() => KindsWithFiles.SelectMany(kind => services.Journal.All(kind))
+        .Select(static entry => entry.Key.Split(Journal.Separator)[1]).Distinct().Where(HasEntries).ToList();
 
-    private bool HasEntries(string name) => services.Applied(name) is not null || revisionsOf(name).List.All.Count > 0;
+    private bool HasEntries(string name) => services.LogOf(name).Revisions.All.Count > 0
+        || services.Journal.Read(SharingJson.Default.EarlierApply, ClusterJournal.Applied, name) is not null;
 
-    private IEnumerable<string> AppliedVersions(string name) => services.Applied(name) is { } applied
-        ? new[] { applied.Version, applied.Previous, applied.Run?.WayBack }.OfType<string>() : [];
+    private List<Commit> Unmerged(string name)
+    {
+        var commits = services.LogOf(name).Commits;
+        return Commit.HeadOf(commits) is { } head ? [head, .. CommitMerge.RivalsOf(head, commits)] : [];
+    }
 
-    private IEnumerable<string> RevisionVersions(string name) =>
-        revisionsOf(name).List.All.Select(static revision => revision.Version).OfType<string>();
+    private IEnumerable<string> VersionsOf(string name)
+    {
+        string? served = services.Trees.Known(name, services.Trees.Pointers[name]?.Tree)?.Files.Version;
+        return services.LogOf(name).Revisions.All.Select(static revision => revision.Version)
+            .Concat(Unmerged(name).SelectMany(static commit => new[] { commit.Version, commit.Run?.WayBack?.Version }))
+            .Append(served == "" ? null : served).OfType<string>();
+    }
 }

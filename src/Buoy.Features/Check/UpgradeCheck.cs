@@ -6,6 +6,7 @@ using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Cluster.Migrations;
 using Buoy.Control;
+using Buoy.Features.Apply.Trees;
 using Buoy.Features.Invocation;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
@@ -104,7 +105,7 @@ internal static class UpgradeCheck
                 foreach (string file in Files(resource, daemon))
                 {
                     string?[] results = [.. Values(resource, "extraconf").Select(extra =>
-                        CheckResource(resource.Id, daemon, BalancerSetup.ArgumentsOf(file, extra)))];
+                        CheckResource(resource, daemon, BalancerSetup.ArgumentsOf(file, extra)))];
                     yield return results.Contains(null) ? null : results[0];
                 }
             }
@@ -124,25 +125,32 @@ internal static class UpgradeCheck
         return new(0, CurrentProgram.Path, [], "/", variables);
     }
 
-    /// <summary>Checks what a start would load: with the unit's variables, and with stored copies if any.</summary>
-    private static string? CheckResource(string resource, RunningService daemon, string[] arguments)
+    /// <summary>
+    /// Checks what a start would load: with the unit's variables, and from the revision if there is one.
+    /// </summary>
+    private static string? CheckResource(CibPrimitive resource, RunningService daemon, string[] arguments)
     {
         var start = StartInfoLike(daemon, ["balancer", "-c", .. arguments]);
         Dictionary<string, string> variables = UnitVariables.OfBalancer();
-        new StoredCopies(Path.Combine(StateOf(daemon), "files", "stored")).Use(resource, variables);
+        using var revision = new RevisionPreview(StateOf(daemon), resource, arguments);
+        if (revision.Index is { } index)
+        {
+            variables[ReferencedFiles.StagingVariable] = index;
+        }
+
         foreach (var (name, value) in variables)
         {
             _ = start.Environment.TryAdd(name, value);
         }
 
-        string? refusal = Check($"resource {resource}", start);
-        if (refusal is null || !variables.TryGetValue(ReferencedFiles.StagingVariable, out string? copies))
+        string? refusal = Check($"resource {resource.Id}", start);
+        if (refusal is null || revision.Index is null)
         {
             return refusal;
         }
 
-        return $"{refusal}\nSince an apply went back, the balancer loads stored copies in place of some files. They "
-            + $"are in {copies}. To load the files on the disk again: buoy reload";
+        return $"{refusal}\nThese are the files of the current revision, which the balancer loads after the upgrade. "
+            + "Apply the correction first. If a file differs by node, name it in the meta attribute local-files";
     }
 
     /// <summary>Without a refusal, servers would see other source addresses after the upgrade.</summary>

@@ -5,6 +5,7 @@ using Buoy.Features.Setup;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Terminal;
 
 namespace Buoy.Features.Machine;
 
@@ -24,8 +25,11 @@ internal static class BalancerHandle
     /// <summary>Exists while the daemon starts the unit. Such a start must not cause a reload.</summary>
     private const string ActivationFile = "/run/buoy-balancer.activate";
 
+    /// <summary>Exists once the unit has been started since the boot.</summary>
+    private const string StartedFile = "/run/buoy-balancer.started";
+
     private const string StoredCib = "/var/lib/buoy/cib/cib.xml";
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(85);
 
     /// <summary>
     /// Returns whether the placeholder must run in place of a balancer: this is the unit's main process, and the
@@ -44,7 +48,24 @@ internal static class BalancerHandle
             return false;
         }
 
-        return File.Exists(ActivationFile) || ClusterRuns([.. args.Skip(1).Where((_, i) => args[i] == "-f")]);
+        return File.Exists(ActivationFile) || ClusterRuns(FilesIn(args));
+    }
+
+    /// <summary>
+    /// Returns whether this is the unit's own check of the files, on a node whose cluster runs the balancer. The commit
+    /// checks them then. It reports a refusal, and an invalid edit blocks neither the unit nor a renewal.
+    /// </summary>
+    public static bool SkipsCheck(string[] args)
+    {
+        bool isOfUnit = Environment.GetEnvironmentVariable(Variable) == "1" && args is ["-c", "-f", ..]
+            && Environment.GetEnvironmentVariable("SYSTEMD_EXEC_PID") == $"{Environment.ProcessId}";
+        if (!isOfUnit || File.Exists(ServiceUnits.TakeoverFile))
+        {
+            return false;
+        }
+
+        bool isReload = Environment.GetEnvironmentVariable("MAINPID") is not null;
+        return isReload ? BalancerUnit.IsHandle() : ClusterRuns(FilesIn(args));
     }
 
     /// <summary>Reloads the cluster's balancer, and keeps the unit active.</summary>
@@ -53,17 +74,17 @@ internal static class BalancerHandle
         File.WriteAllText(BalancerUnit.HandleFile, "");
         bool isActivation = File.Exists(ActivationFile);
         File.Delete(ActivationFile);
-        if (!isActivation)
+        bool isBoot = !File.Exists(StartedFile) && IsBooting();
+        File.WriteAllText(StartedFile, "");
+        if (!isActivation && !isBoot && ControlClient.Absence() is null && Reload() is not 0 and var status)
         {
-            int status = Reload();
-            if (status != 0)
-            {
-                return status;
-            }
+            // systemd starts the unit again, and it must then stay for the next reload.
+            File.WriteAllText(ActivationFile, "");
+            return status;
         }
 
         _ = SystemdNotifier.Send("READY=1\nSTATUS=The cluster runs the balancer (buoy status). "
-            + "Reload and restart load its files; stop does not stop it.\n");
+            + "Reload and restart commit its files; stop does not stop it.\n");
         ProcessControl.Execute(["sleep", "infinity"], []);
         return 0;
     }
@@ -78,6 +99,12 @@ internal static class BalancerHandle
         ["prepare"] => File.Exists(ServiceUnits.TakeoverFile) ? DrainScope.MoveOthers() : 0,
         _ => Fail($"found '{string.Join(' ', args)}', expected activate, prepare or reload PID"),
     };
+
+    private static List<string> FilesIn(string[] args) => [.. args.Skip(1).Where((_, i) => args[i] == "-f")];
+
+    /// <summary>A reboot must not commit an edit.</summary>
+    private static bool IsBooting() =>
+        ShortCommand.Run(["systemctl", "is-system-running"]).Output.Trim() is "initializing" or "starting";
 
     private static int Activate()
     {
@@ -112,15 +139,12 @@ internal static class BalancerHandle
         using var daemon = new ControlConnection(null, WaitTimeout);
         try
         {
-            if (daemon.IsUp)
+            if (!daemon.IsUp)
             {
-                Console.Write(daemon.Call(ControlCommand.ReloadResource, null, ("local", "1")));
-            }
-            else
-            {
-                Console.Write("the cluster daemon does not run; it loads the files when it starts the balancer\n");
+                return Fail("the cluster daemon does not run, so nothing was committed. Reload again when it does");
             }
 
+            Console.Write(TerminalSecrets.ForOutput(daemon.Call(ControlCommand.ReloadResource, null, ("local", "1"))));
             return 0;
         }
         catch (CibException e)

@@ -259,7 +259,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             }
             catch (CibException)
             {
-                // The next reload or failover would load the refused lines.
+                // The next reload would try the refused lines.
                 File.WriteAllBytes(NodeFiles.Balancer, before);
                 throw;
             }

@@ -14,7 +14,14 @@ public static partial class DirectorySync
     /// <summary>
     /// Returns once the directory's entries are on the disk. Throws <see cref="LinuxException"/> on failure.
     /// </summary>
-    public static void Sync(string directory)
+    public static void Sync(string directory) => Call(directory, "fsync", fsync);
+
+    /// <summary>
+    /// Flushes the directory's whole file system, which is faster than a flush of each of many files.
+    /// </summary>
+    public static void SyncFileSystem(string directory) => Call(directory, "syncfs", syncfs);
+
+    private static void Call(string directory, string name, Func<int, int> call)
     {
         int fd = open(directory, CloseOnExec);
         if (fd < 0)
@@ -22,12 +29,12 @@ public static partial class DirectorySync
             throw new LinuxException("open", Marshal.GetLastPInvokeError());
         }
 
-        int rc = fsync(fd);
+        int rc = call(fd);
         int errno = Marshal.GetLastPInvokeError();
         _ = close(fd);
         if (rc < 0)
         {
-            throw new LinuxException("fsync", errno);
+            throw new LinuxException(name, errno);
         }
     }
 
@@ -36,6 +43,9 @@ public static partial class DirectorySync
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fsync(int fd);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int syncfs(int fd);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int close(int fd);

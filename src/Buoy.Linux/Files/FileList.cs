@@ -6,7 +6,7 @@ namespace Buoy.Linux.Files;
 public sealed class FileList
 {
     /// <summary>The prefixes of the stored entries that are not versions.</summary>
-    private const char ChecksumPrefix = '#', VariablePrefix = '$';
+    private const char ChecksumPrefix = '#', VariablePrefix = '$', LivePrefix = '!';
 
     private readonly SortedDictionary<string, ulong> _versions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ulong> _checksums = [];
@@ -17,6 +17,13 @@ public sealed class FileList
     /// The paths by the names that runtime commands use for them. <see cref="Write"/> does not store these.
     /// </summary>
     public Dictionary<string, string> Names { get; } = [];
+
+    /// <summary>When the files of a <see cref="FileTree"/> have changed. <see cref="Write"/> does not store these.
+    /// </summary>
+    public Dictionary<string, long> StoredTimes { get; } = [];
+
+    /// <summary>The files that the balancer writes itself. They are not among <see cref="Paths"/>.</summary>
+    public HashSet<string> Live { get; } = [];
 
     /// <summary>The environment variables that were used, with <see cref="DigestOfValue"/>.</summary>
     public Dictionary<string, ulong> Variables { get; } = [];
@@ -51,7 +58,11 @@ public sealed class FileList
             var list = new FileList();
             foreach (string[] words in File.ReadAllText(path).Split('\0').Select(static line => line.Split(' ', 2)))
             {
-                if (words is [var number, var file]
+                if (words is [[LivePrefix], var live])
+                {
+                    list.Live.Add(live);
+                }
+                else if (words is [var number, var file]
                     && ulong.TryParse(number.TrimStart(ChecksumPrefix, VariablePrefix), out ulong value))
                 {
                     IDictionary<string, ulong> entries = number[0] switch
@@ -106,20 +117,17 @@ public sealed class FileList
         .OrderBy(static c => c.Key, StringComparer.Ordinal)
         .Aggregate(0UL, static (sum, c) => unchecked((sum * 31) + c.Value));
 
-    public bool IsSame(FileList? other) => other is not null && _versions.SequenceEqual(other._versions);
-
     /// <summary>Returns the files whose content differs, with those that are in both lists first.</summary>
-    public List<string> ChangedSince(FileList earlier, bool countsTouched = false)
-    {
-        IReadOnlyDictionary<string, ulong> now = countsTouched ? _versions : _checksums;
-        IReadOnlyDictionary<string, ulong> then = countsTouched ? earlier._versions : earlier._checksums;
-        return [.. Paths.Intersect(earlier.Paths).Union(Paths).Union(earlier.Paths)
-            .Where(path => now.GetValueOrDefault(path) != then.GetValueOrDefault(path))];
-    }
+    public List<string> ChangedSince(FileList earlier) =>
+    [
+        .. Paths.Intersect(earlier.Paths).Union(Paths).Union(earlier.Paths)
+            .Where(path => ChecksumOf(path) != earlier.ChecksumOf(path)),
+    ];
 
     public void Write(string path) => AtomicFile.Write(path, string.Concat(_versions.Select(Entry))
         + string.Concat(_checksums.Select(static c => ChecksumPrefix + Entry(c)))
-        + string.Concat(Variables.Select(static v => VariablePrefix + Entry(v))));
+        + string.Concat(Variables.Select(static v => VariablePrefix + Entry(v)))
+        + string.Concat(Live.Select(static live => $"{LivePrefix} {live}\0")));
 
     private static string Entry(KeyValuePair<string, ulong> file) =>
         string.Create(CultureInfo.InvariantCulture, $"{file.Value} {file.Key}\0");
@@ -127,7 +135,7 @@ public sealed class FileList
     /// <summary>
     /// Returns a file's FNV-1a hash, or 0 if there is nothing to read. SHA-256 would load OpenSSL into each balancer.
     /// </summary>
-    private static ulong Checksum(string path)
+    public static ulong Checksum(string path)
     {
         const ulong Basis = 0xcbf29ce484222325, Prime = 0x100000001b3;
         if (FileIdentity.SizeOf(path) is 0 or > InputFile.MaxDataMebibytes << 20 || Directory.Exists(path))

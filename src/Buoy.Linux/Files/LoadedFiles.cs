@@ -21,7 +21,7 @@ public sealed class LoadedFiles
         foreach (string path in list.Paths)
         {
             long changedAt = Math.Max(FileIdentity.ChangeTimeOf(path), FileIdentity.ChangeTimeOf(path, ofTarget: true));
-            _files[path] = (list.ChecksumOf(path), Math.Min(now, changedAt));
+            _files[path] = (list.ChecksumOf(path), Math.Min(now, list.StoredTimes.GetValueOrDefault(path, changedAt)));
         }
 
         foreach (var (name, path) in list.Names)

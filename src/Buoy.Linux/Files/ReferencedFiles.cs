@@ -2,25 +2,29 @@ namespace Buoy.Linux.Files;
 
 /// <summary>
 /// Reads the files that a configuration names, and records each one, including those that were only checked for. So the
-/// list is exact, whichever keyword named a file. With a staging directory, files that are not installed yet are read
-/// in place of the real ones. Outside <see cref="Record"/> these are plain file operations.
+/// list is exact, whichever keyword named a file. With a <see cref="FileTree"/>, its files are read in place of those
+/// on the disk. Outside <see cref="Record"/> these are plain file operations.
 /// </summary>
 public static class ReferencedFiles
 {
     /// <summary>
-    /// A balancer's environment variables: the path at which it writes its <see cref="FileList"/>, and the staging
-    /// directory.
+    /// A balancer's environment variables: the path at which it writes its <see cref="FileList"/>, and the index of
+    /// the <see cref="FileTree"/> that it loads.
     /// </summary>
     public const string ListVariable = "BUOY_FILE_LIST", StagingVariable = "BUOY_STAGING";
 
-    /// <summary>The suffix of a staged marker file, which means that the file of that name will not exist.</summary>
-    public const string Absent = ".buoy-absent";
+    /// <summary>Gives a check the tree that serves now.</summary>
+    public const string ServedVariable = "BUOY_SERVED_TREE";
 
     [ThreadStatic]
     private static FileList? _list;
 
     [ThreadStatic]
-    private static string? _staging;
+    private static FileTree? _tree;
+
+    /// <summary>The paths of the tree's entries, by their directory.</summary>
+    [ThreadStatic]
+    private static ILookup<string?, string>? _children;
 
     /// <summary>
     /// Told on this thread why <see cref="InputFile"/> has refused a file. The keywords have HAProxy's messages for a
@@ -29,12 +33,14 @@ public static class ReferencedFiles
     [field: ThreadStatic]
     public static Action<string>? Refused { get; set; }
 
+    /// <summary>Throws <see cref="IOException"/> if the tree cannot be read.</summary>
     /// <param name="into">Gets the files, or is null if nobody needs them.</param>
-    /// <param name="staging">A directory tree with the same paths as the root, or null for none.</param>
+    /// <param name="staging">The index of a <see cref="FileTree"/>, or null for none.</param>
     public static T Record<T>(FileList? into, string? staging, Func<T> load)
     {
+        _tree = staging is null ? null : FileTree.Read(staging);
+        _children = _tree?.Entries.Keys.ToLookup(Path.GetDirectoryName);
         _list = into;
-        _staging = staging;
         try
         {
             return load();
@@ -42,7 +48,8 @@ public static class ReferencedFiles
         finally
         {
             _list = null;
-            _staging = null;
+            _tree = null;
+            _children = null;
         }
     }
 
@@ -62,7 +69,8 @@ public static class ReferencedFiles
         return value;
     }
 
-    public static byte[] ReadAllBytes(string path) => ReadUnlisted(Noted(path));
+    public static byte[] ReadAllBytes(string path) =>
+        ReadUnlisted(Noted(path) ?? throw new FileNotFoundException($"Could not find file '{path}'.", path));
 
     /// <summary>Reads a file that the configuration names, but that belongs to this node alone.</summary>
     public static byte[] ReadUnlisted(string path)
@@ -85,46 +93,60 @@ public static class ReferencedFiles
 
     public static bool Exists(string path) => !IsDirectory(path) && File.Exists(Noted(path));
 
-    public static bool IsDirectory(string path) => Directory.Exists(path) || Directory.Exists(Staged(path));
+    public static bool IsDirectory(string path)
+    {
+        if (_tree is null || !IsPath(path))
+        {
+            return Directory.Exists(path);
+        }
+
+        string full = FullPath(path);
+        return _tree[full]?.Kind switch
+        {
+            TreeKind.Directory => true,
+            TreeKind.File or TreeKind.Absent => false,
+            _ => Directory.Exists(path) || _children![full].Any(static file => _tree[file]!.Kind == TreeKind.File),
+        };
+    }
 
     public static string[] GetFiles(string path)
     {
-        Note(path);
-        string[] names = [.. new[] { path, Staged(path) }.Where(Directory.Exists).SelectMany(Directory.GetFiles!)
-            .Select(static f => Path.GetFileName(f)).Distinct()];
-        return [.. names.Except(names.Where(static n => n.EndsWith(Absent, StringComparison.Ordinal))
-            .SelectMany(static n => (string[])[n, n[..^Absent.Length]])).Select(n => Path.Join(path, n))];
+        Noted(path);
+        string full = IsPath(path) ? FullPath(path) : "";
+        bool readsDisk = _tree?[full]?.Kind != TreeKind.Directory && Directory.Exists(path);
+        var all = (readsDisk ? Directory.GetFiles(full) : []).Union(_children?[full] ?? []);
+        return [.. all.Where(IsListed).Select(file => Path.Join(path, Path.GetFileName(file)))];
     }
 
-    private static string? Staged(string path)
+    private static bool IsListed(string file) => _tree?[file]?.Kind switch
     {
-        if (_staging is null || !IsPath(path))
+        null or TreeKind.File => true,
+        TreeKind.Live => File.Exists(file),
+        _ => false,
+    };
+
+    /// <summary>Lists a path, and returns the file to read for it. Null if the tree says that there is none.</summary>
+    private static string? Noted(string path)
+    {
+        if (!IsPath(path) || (_tree is null && _list is null))
         {
-            return null;
+            return path;
         }
 
-        return _staging + Path.GetFullPath(path);
-    }
-
-    private static string Noted(string path)
-    {
-        if (Staged(path) is { } staged && (File.Exists(staged) || File.Exists(staged + Absent)))
+        string full = FullPath(path);
+        if (_tree?[full] is not { Kind: not TreeKind.Live } entry)
         {
-            Note(path, staged);
-            return staged;
+            _list?.Add(full);
+            return path;
         }
 
-        Note(path);
-        return path;
+        string? source = _tree.SourceOf(full);
+        _list?.Add(full, source ?? "/dev/null");
+        _list?.StoredTimes[full] = entry.ChangedAt;
+        return source;
     }
 
-    private static void Note(string path, string? source = null)
-    {
-        if (_list is not null && IsPath(path))
-        {
-            _list.Add(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), source);
-        }
-    }
+    private static string FullPath(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
     private static bool IsPath(string path) => path.Length > 0 && !path.Contains('\0');
 }

@@ -15,7 +15,7 @@ namespace Buoy.Network.NodeHealth;
 /// <param name="send">Sends to all members, in the ring's order.</param>
 public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> send)
 {
-    private const byte Lacking = 1, Having = 2, Loaded = 3;
+    private const byte Lacking = 1, Having = 2;
     private const int MinRounds = 2, MaxRounds = 16, MaxNamed = 3;
 
     /// <summary>A node that has failed the same check within this time needs four times the rounds.</summary>
@@ -45,10 +45,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     private readonly HashSet<HealthRequirement> _asked = [], _passed = [], _everPassed = [];
     private readonly List<long> _provedAt = [];
 
-    /// <summary>The digest of each balancer's configuration files, here and on each other node.</summary>
-    private readonly Dictionary<string, string> _loaded = [];
-    private readonly Dictionary<uint, List<HealthRequirement>> _loadedThere = [];
-    private bool _asks, _sendsLoaded, _isFlushing;
+    private bool _asks, _isFlushing;
 
     /// <summary><see cref="Impairments"/> or <see cref="Healthier"/> may have changed.</summary>
     public event Action? Changed;
@@ -70,14 +67,11 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     /// <summary>The resources for which this node has returned, and is not yet ready to take clients.</summary>
     public IReadOnlySet<string> Returning { get; set; } = new HashSet<string>();
 
-    /// <summary>Whether another node has a floating IP of this balancer.</summary>
-    public Func<string, uint, bool> IsActive { private get; set; } = static (_, _) => false;
-
     /// <summary>By balancer, the backends whose first checks have not ended.</summary>
     public Dictionary<string, List<HealthRequirement>> Unchecked { get; } = [];
 
     /// <summary>The balancers that have a process on this node.</summary>
-    public IEnumerable<string> Running => _loaded.Keys;
+    public HashSet<string> Running { get; } = [];
 
     /// <summary>Returns whether a check fails on this node without which the floating IP can serve no client.</summary>
     /// <param name="unlike">If not null, checks that this other node fails too do not count.</param>
@@ -104,22 +98,11 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         };
     });
 
-    /// <param name="digest">
-    /// The digest of the files that the balancer runs with. Empty if it is not known yet, and null if the balancer has
-    /// no process.
-    /// </param>
-    public void SetLoaded(string balancer, string? digest)
+    public void SetRunning(string balancer, bool runs)
     {
-        if (_loaded.GetValueOrDefault(balancer) != digest)
+        if (runs ? Running.Add(balancer) : Running.Remove(balancer))
         {
-            _loaded.Remove(balancer);
-            if (digest is not null)
-            {
-                _loaded.Add(balancer, digest);
-            }
-
-            _sendsLoaded = true;
-            CompareAgain();
+            Flush(asks: false);
         }
     }
 
@@ -195,7 +178,7 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         select (same.Key.Resource, same.Key.Kind, same.SelectMany(l =>
             l.Key.Kind == HealthRequirement.Clients
                 ? [uint.Parse(l.Key.Item, CultureInfo.InvariantCulture)]
-                : l.Value.Healthier.Where(n => IsWorthMove(l.Key, l.Value) && HasSameFiles(n))).Distinct());
+                : l.Value.Healthier.Where(_ => IsWorthMove(l.Key, l.Value))).Distinct());
 
     /// <summary>A check has passed just now.</summary>
     public void Pass(HealthRequirement requirement)
@@ -211,11 +194,6 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         if ((_asked.Remove(requirement) && _passed.Add(requirement)) || hasRecovered)
         {
             Flush(asks: hasRecovered);
-        }
-
-        if (requirement.Kind == HealthRequirement.Servers && _asked.Count > 0)
-        {
-            RespondForOtherFiles(requirement.Resource);
         }
     }
 
@@ -243,18 +221,6 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         impairment.Certainty = certainty;
         impairment.SeenAt = Now;
         impairment.ServesSome = servesSome;
-        var exceptions = _loadedThere.Keys.Where(node => !HasSameFiles(node) && IsComparable(requirement, node))
-            .ToList();
-        if (requirement.Kind == HealthRequirement.Servers
-            && !exceptions.SequenceEqual(impairment.ComparedWithOtherFiles))
-        {
-            // A node with other configuration files has become comparable, or has ceased to be. It has already
-            // responded, so ask again.
-            impairment.ComparedWithOtherFiles = exceptions;
-            impairment.Proofs.Keys.Where(node => !IsComparable(requirement, node)).ToList().ForEach(impairment.Forget);
-            Flush(asks: true);
-        }
-
         foreach (var (node, proof) in impairment.Proofs.Where(p => !impairment.Healthier.Contains(p.Key)))
         {
             if (proof.PassedAt <= Now - ageMs)
@@ -317,13 +283,6 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     {
         // Each member reports its failed checks again. It may run another daemon than the one that reported before.
         _theirs.Keys.Select(static t => t.Node).Distinct().ToList().ForEach(EndImpairmentsOf);
-        _ = RemoveWhere(_loadedThere, l => !nodes.Contains(l.Key));
-        if (_loaded.Count > 0)
-        {
-            _sendsLoaded = true;
-            Flush(asks: false);
-        }
-
         foreach (var impairment in _impairments.Values)
         {
             impairment.Proofs.Keys.Except(nodes).ToList().ForEach(impairment.Forget);
@@ -337,24 +296,16 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     /// </summary>
     public void Receive(uint node, ReadOnlySpan<byte> message)
     {
-        if (message is not [Lacking or Having or Loaded, .. var text])
+        if (message is not [Lacking or Having, .. var text])
         {
             return;
         }
 
         var needs = Encoding.UTF8.GetString(text).Split('\0').Chunk(3).Where(static n => n.Length == 3)
             .Select(static n => new HealthRequirement(n[0], n[1], n[2]));
-        if (message[0] == Loaded)
-        {
-            _loadedThere[node] = [.. needs];
-            CompareAgain();
-            return;
-        }
-
         if (message[0] == Having)
         {
-            foreach (var impairment in needs.Where(
-                requirement => _impairments.ContainsKey(requirement) && IsComparable(requirement, node))
+            foreach (var impairment in needs.Where(_impairments.ContainsKey)
                 .Select(requirement => _impairments[requirement]))
             {
                 _ = impairment.Proofs.TryAdd(node, new Proof());
@@ -380,48 +331,6 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     private static bool RemoveWhere<TKey, TValue>(
         Dictionary<TKey, TValue> all, Func<KeyValuePair<TKey, TValue>, bool> isOver)
         where TKey : notnull => all.Count > 0 && all.Where(isOver).ToList().Count(each => all.Remove(each.Key)) > 0;
-
-    private bool HasSameFiles(uint node) => _loadedThere.GetValueOrDefault(node, []).TrueForAll(there =>
-        !_loaded.TryGetValue(there.Resource, out string? own) || (own == there.Item && own.Length > 0));
-
-    /// <summary>
-    /// Returns whether another node's checks may be compared with this node's. A move to a node with other
-    /// configuration files would put those into effect: last week's rules, or an edit that nobody has applied. So such
-    /// a node counts only if it already serves clients with its files, and this node serves nobody.
-    /// </summary>
-    private bool IsComparable(HealthRequirement requirement, uint node) =>
-        requirement.Kind != HealthRequirement.Servers || HasSameFiles(node)
-        || (IsTotal(new(requirement, _impairments[requirement])) && IsActive(requirement.Resource, node));
-
-    /// <summary>
-    /// Responds to nodes with other configuration files. Their backends may have other names, so one backend that
-    /// passes here stands in for all that do not fail here.
-    /// </summary>
-    private void RespondForOtherFiles(string balancer)
-    {
-        var asked = _asked.Where(
-            n => (n.Resource, n.Kind) == (balancer, HealthRequirement.Servers) && !_impairments.ContainsKey(n));
-        foreach (var requirement in asked.Except(Unchecked.GetValueOrDefault(balancer, [])).ToList())
-        {
-            if (_loadedThere.Keys.Any(node => HasFailed(node, requirement, 0) && !HasSameFiles(node)))
-            {
-                _asked.Remove(requirement);
-                _passed.Add(requirement);
-                Flush(asks: false);
-            }
-        }
-    }
-
-    private void CompareAgain()
-    {
-        var compared = _impairments.Where(static l => l.Key.Kind == HealthRequirement.Servers).ToList();
-        foreach (var (requirement, impairment) in compared)
-        {
-            impairment.Proofs.Keys.Where(node => !IsComparable(requirement, node)).ToList().ForEach(impairment.Forget);
-        }
-
-        Flush(asks: compared.Count > 0);
-    }
 
     private bool IsWorthMove(HealthRequirement requirement, ImpairmentState impairment)
     {
@@ -466,13 +375,10 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
     {
         var lacking = _asks ? Write(Lacking, _impairments.Keys) : null;
         var having = _passed.Count > 0 ? Write(Having, _passed) : null;
-        byte[]? loaded = _sendsLoaded
-            ? Write(Loaded, _loaded.Select(static l => new HealthRequirement(l.Key, "", l.Value))) : null;
         _asks = false;
-        _sendsLoaded = false;
         _isFlushing = false;
         _passed.Clear();
-        foreach (byte[] message in ((byte[]?[])[loaded, lacking, having]).OfType<byte[]>())
+        foreach (byte[] message in ((byte[]?[])[lacking, having]).OfType<byte[]>())
         {
             send(message);
         }
@@ -502,11 +408,6 @@ public sealed class NodeHealthTracker(Func<IAddressClock> clock, Action<byte[]> 
         public long SeenAt { get; set; }
 
         public bool ServesSome { get; set; }
-
-        /// <summary>
-        /// The nodes that were comparable at the last failure although their configuration files differ.
-        /// </summary>
-        public List<uint> ComparedWithOtherFiles { get; set; } = [];
 
         public Dictionary<uint, Proof> Proofs { get; } = [];
 

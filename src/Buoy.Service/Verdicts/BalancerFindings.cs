@@ -103,7 +103,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
         group b.Node by string.Join(", ", b.Balancer.Unresolved!) into nodes
         select Warning(Reason.NameUnresolved, $"The balancer on {And(nodes)} cannot resolve {nodes.Key}",
             "A server's name is looked up again until it has an address, and any other at the next reload.",
-            "Repair DNS, or remove the name from the configuration. Then: buoy apply");
+            "Repair DNS, or remove the name from the configuration. Then: buoy reload");
 
     private IEnumerable<Finding> FailedStandbys() =>
         from b in o.Balancers

@@ -120,6 +120,10 @@ public sealed class ClusterOverview
             + $"{Span(TimeSpan.FromMilliseconds(d.LeftMs))}."))
         .DefaultIfEmpty(new(Health.Neutral, "Nothing", "No node reports draining connections."));
 
+    /// <summary>Edits are not committed, and all nodes serve the same.</summary>
+    public bool HasOnlyDrafts => Facts.Membership.Sharing is { Differences.Count: 0, Problems: [_, ..] problems }
+        && problems.All(static problem => problem.Kind == "unloaded");
+
     /// <summary>Whether all online nodes have the same files. Null if no built-in balancer is configured.</summary>
     public Finding? Files => Facts.Membership.Sharing switch
     {
@@ -127,6 +131,7 @@ public sealed class ClusterOverview
         { Differences: { Count: > 0 } differences } => new(
             Health.Warning, differences.Count == 1 ? "1 file differs" : $"{differences.Count} files differ",
             "A failover would change the service."),
+        _ when HasOnlyDrafts => new(Health.Warning, "Edit not committed", "No failover or reboot loads it."),
         { Problems.Count: > 0 } => new(Health.Warning, "Not in step", "A failover would change the service."),
         { Nodes: { Count: > 1 } nodes, Files: var n } =>
             new(Health.Good, "In step", $"{n} file{(n == 1 ? "" : "s")}, the same on {string.Join(" and ", nodes)}."),

@@ -85,34 +85,33 @@ internal static partial class Remedies
     public static string ReachWitness(this ClusterFacts facts) => "Check the witness, and the network to it."
         + (facts.IsPod ? "" : " If it is stopped, on its machine: systemctl start buoy-witness");
 
-    public static string AlignFiles(this ClusterFacts facts, IEnumerable<string> files)
-    {
-        if (facts.IsPod)
-        {
-            return "Give all nodes the same manifest, image and mounted files.";
-        }
-
-        if ((facts.Membership.Sharing?.Differences ?? []).Where(static d => d.IsOutside).Select(static d => d.File)
-            .Intersect(files).ToList() is [_, ..] outside)
-        {
-            return $"Copy {string.Join(", ", outside)} yourself (outside BUOY_APPLY_DIRS). "
-                + "Then, on the node with the right files: buoy apply";
-        }
-
-        return "On the node with the right files: buoy apply";
-    }
+    public static string AlignFiles(this ClusterFacts facts) => facts.IsPod
+        ? "Give all nodes the same manifest, image and mounted files."
+        : "On the node with the right files: buoy apply. If they differ on purpose, name them in local-files";
 
     /// <summary>Returns how to fix the problem, or null if the problem's own text says what to do.</summary>
     public static string? CatchUp(this ClusterFacts facts, SharingProblem problem) => problem.Kind switch
     {
-        "unloaded" when (facts.Membership.Evidence ?? []).Any(e => e.Node == problem.Node
-            && e.Balancers.Any(static b => b.StandbyError is not null)) => TakeoverForecast.CorrectFiles,
-        "unloaded" => facts.IsPod ? $"On {problem.Node}: buoy reload" : "On the node with the right files: buoy apply",
+        "unloaded" => facts.IsPod ? $"On {problem.Node}: buoy reload" : CommitOrDrop(facts, problem),
         "variables" => $"Set the same values on all nodes, then: crm resource reload {problem.Resource}. "
             + $"If they differ on purpose: crm resource meta {problem.Resource} set local-variables NAME,NAME",
         "runtime" => $"To drop all runtime changes: crm resource reload {problem.Resource}",
         _ => null,
     };
+
+    private static string CommitOrDrop(ClusterFacts facts, SharingProblem problem)
+    {
+        var reports = facts.Membership.Sharing?.Revisions ?? [];
+        string name = reports.Count > 1 ? $" {problem.Resource}" : "";
+        string commit = $"On {problem.Node}: buoy apply{name}";
+        if (reports.FirstOrDefault(r => r.Resource == problem.Resource)?.Revisions is not [.., var current])
+        {
+            return commit;
+        }
+
+        string drop = $"If the edit was not intended: buoy apply --revision {current.Number}{name}";
+        return problem.Refusal is null ? $"{commit}. {drop}" : $"{drop}. Otherwise correct it, and apply again";
+    }
 
     /// <summary>
     /// Returns advice if an absent node's datagrams arrive but are rejected, which rules out a firewall. If

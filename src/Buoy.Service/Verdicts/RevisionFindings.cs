@@ -9,8 +9,7 @@ internal sealed class RevisionFindings(ClusterOverview o)
 {
     private readonly IReadOnlyList<RevisionReport> _reports = o.Facts.Membership.Sharing?.Revisions ?? [];
 
-    public IEnumerable<Finding> Problems =>
-        [.. _reports.SelectMany(StoredCopies), .. _reports.SelectMany(LostRenewals)];
+    public IEnumerable<Finding> Problems => _reports.SelectMany(LostRenewals);
 
     /// <summary>
     /// If a failure began with a revision, its advice names that revision and the way back. Advice to apply files is
@@ -44,22 +43,12 @@ internal sealed class RevisionFindings(ClusterOverview o)
             return "restore the previous manifest and files on all nodes";
         }
 
-        // An undo refuses to go over an edit that has never served.
-        bool mayHaveEdit = o.Facts.Membership.Sharing is not { Differences.Count: 0, Problems.Count: 0 };
-        string option = suspicion.IsUndo && !mayHaveEdit ? "--undo" : $"--revision {suspicion.WayBack}";
+        string option = suspicion.IsUndo ? "--undo" : $"--revision {suspicion.WayBack}";
         return _reports.Count > 1 ? $"buoy apply {option} {report.Resource}" : $"buoy apply {option}";
     }
 
     private static bool IsFailure(Finding finding) =>
         finding.Reason is Reason.ProbeFails or Reason.ClientsFail or Reason.NoListener or Reason.BackendDown;
-
-    private IEnumerable<Finding> StoredCopies(RevisionReport report) =>
-        from copy in report.StoredCopies
-        group copy.Node by copy.Files into nodes
-        select Warning(Reason.NotReplicated, $"{report.Resource} loads a stored copy on {And(nodes)}",
-            "The file itself still has the edit, and the next reload would load it.",
-            o.Facts.Spelled("If that file is wrong, correct it on those nodes. Then: buoy apply")) with { Quote =
-                nodes.Key };
 
     private IEnumerable<Finding> LostRenewals(RevisionReport report)
     {
@@ -70,7 +59,7 @@ internal sealed class RevisionFindings(ClusterOverview o)
                select Warning(Reason.RenewalFails, $"The renewal of {lost.File} is not in effect",
                    "An apply that went back had a certificate that lasts until "
                        + $"{CibTime.FromUnix(lost.NotAfter):yyyy-MM-dd HH:mm} UTC, and an earlier one is served.",
-                   "If that apply has replaced the file, copy it back from the place that it named. Then: buoy apply");
+                   "Correct the rest of that change, on the node where it was made. Then: buoy apply");
     }
 
     private static bool IsAsLate(CertificateDiagnostics certificate, CertificateRenewal lost) =>

@@ -59,25 +59,6 @@ public static class SharingFindings
         return $"on {node} differs from {reference}'s";
     }
 
-    /// <summary>
-    /// Reports that the loss of the servers does not move the floating IP, because the passive node's files differ.
-    /// </summary>
-    internal static IEnumerable<Finding> WithheldMove(ClusterOverview o)
-    {
-        bool filesDiffer = o.Facts.Membership.Sharing is { } sharing
-            && (sharing.Differences.Count > 0 || sharing.Problems.Any(static p => p.Kind is "unloaded" or "apply"));
-        bool lacksServers = o.ActiveImpairments.Any(static impairment => impairment.Kind == "servers")
-            || o.Clients.Problems.Any(static p => p is { Reason: Reason.BackendDown, Impact: Impact.Outage });
-        bool hasStandby =
-            o.View.Nodes.Any(n => n is { Online: true, Standby: false } && !o.ActiveNames.Contains(n.Name));
-        if (filesDiffer && lacksServers && hasStandby && o.Active.Count == 0)
-        {
-            yield return Warning(Reason.FilesDiffer, "The floating IP does not move to a node with other files",
-                "Those would go into effect, and they may be outdated, or an edit that nobody has applied.",
-                "See how they differ with buoy diff. If clients shall get the other node's files: buoy move");
-        }
-    }
-
     internal static IEnumerable<Finding> Of(ClusterFacts facts, IStatusView view) =>
     [
         .. from conflict in facts.Membership.Conflicts ?? []
@@ -88,10 +69,24 @@ public static class SharingFindings
                "New connections are not protected.") with { Quote = impairment.Lack },
         .. from file in Files(facts.Membership, view)
            group file.File by file.Node into files
-           select Warning(Reason.FilesDiffer, $"Files differ on {files.Key}", "buoy diff shows how.",
-               facts.AlignFiles(files)) with { Quote = string.Join(", ", files) },
+           select Warning(Reason.FilesDiffer, $"Files differ on {files.Key}", "A failover would change the service.",
+               facts.AlignFiles()) with { Quote = string.Join(", ", files) },
         .. from problem in facts.Membership.Sharing?.Problems ?? []
-           select Warning(Reason.NotReplicated, $"{problem.Resource} is not in step", "", facts.CatchUp(problem))
-               with { Quote = $"{problem.Node} {problem.Text}" },
+           select OfProblem(problem, facts),
     ];
+
+    private static Finding OfProblem(SharingProblem problem, ClusterFacts facts)
+    {
+        string quote = $"{problem.Node} {problem.Text}";
+        if (problem.Kind != "unloaded")
+        {
+            return Warning(Reason.NotReplicated, $"{problem.Resource} is not in step", "", facts.CatchUp(problem))
+                with { Quote = quote };
+        }
+
+        string fate = problem.Refusal is null ? "is not committed" : "was refused";
+        return Warning(Reason.NotReplicated, $"An edit on {problem.Node} {fate}",
+            "No failover or reboot loads it. buoy diff shows it.", facts.CatchUp(problem))
+            with { Quote = problem.Refusal is { } reason ? $"{quote}: {reason}" : quote };
+    }
 }

@@ -114,7 +114,6 @@ public sealed class Verdict
                 a with { Title = "", Text = char.IsLower(a.Text[0]) ? $"{a.Title} {a.Text}" : a.Text }),
             .. _o.Clients.Problems.Where(static p => p.Impact == Impact.Outage),
             .. resources.Outages(rows),
-            .. SharingFindings.WithheldMove(_o),
             .. _o.Takeover.Where(static t => t.Health > Health.Good),
         ];
         List<Finding> further =
@@ -239,7 +238,8 @@ public sealed class Verdict
     private string FailoverClaim() => FailoverReady switch
     {
         false => "but a failover would not work now",
-        _ when _o.Files?.Health == Health.Warning || AreStandbysImpaired() => "but a failover would change the service",
+        _ when (_o.Files?.Health == Health.Warning && !_o.HasOnlyDrafts) || AreStandbysImpaired() =>
+            "but a failover would change the service",
         null when _o.Takeover.All(static t => t.Health <= Health.Good) => "and the floating IP follows the primary",
         null => "but a failover is in doubt",
         _ => "and a failover would work",

@@ -60,7 +60,6 @@ public static class ClusterOptions
         schedulerd|placement-strategy|select|default|default utilization minimal balanced|How resources are spread over nodes
         based|enable-acl|boolean|false||Whether access rules hold
         based|cluster-ipc-limit|integer|500||Most messages that wait for one client
-        buoy|apply-confirm|boolean|false||buoy apply asks before a change that its trial shows to matter to clients
         buoy|serve-alone|string|false||Floating IPs and balancers need no quorum: true in a pair, or always
         buoy|quorum-witness|string|||The witness that decides between two nodes; crm cluster witness add sets it
         buoy|quorum-witness-password|string|||The key that nodes and witness share, or the token for a Lease

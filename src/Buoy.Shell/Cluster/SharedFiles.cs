@@ -19,6 +19,11 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
         others.ForEach(r => output.Write(
             namesOnly ? $"{what.File} differs on {r.Node}\n" : Terminal.TerminalSecrets.ForOutput(r.Difference)));
         output.Write(others.Count > 0 ? "" : $"The files are the same on {Names(responses)}.\n");
+        if (others.Count == 0 && responses.Find(static r => r.Uncommitted is [_, ..]) is { } behind)
+        {
+            output.Write(Terminal.TerminalSecrets.ForOutput(behind.Uncommitted!));
+        }
+
         responses.FindAll(static r => r.Unloaded is not null).ForEach(r => output.Write($"{r.Node} {r.Unloaded}.\n"));
         Offline(what, responses).ForEach(node => output.Write($"{node} is offline and was not compared.\n"));
         return others.Count == 0;

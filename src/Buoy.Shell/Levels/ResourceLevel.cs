@@ -193,11 +193,14 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
     }
 
     /// <summary>Reloads the resource without stopping it, and prints each node's result.</summary>
-    private bool Reload(string rsc)
+    private bool Reload(string rsc) => Reload([("resource", rsc)]);
+
+    private bool Reload((string, string)[] arguments)
     {
         try
         {
-            Crm.Output.Write(Crm.Connection.Call(ControlCommand.ReloadResource, null, ("resource", rsc)));
+            string output = Crm.Connection.Call(ControlCommand.ReloadResource, null, arguments);
+            Crm.Output.Write(Terminal.TerminalSecrets.ForOutput(output));
             return true;
         }
         catch (CibException e)
@@ -220,6 +223,12 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         {
             Crm.Messages.Info($"a restart ends the connections of {rsc}; 'resource reload {rsc}' loads a changed "
                 + "configuration without that");
+
+            // A start loads only what is committed.
+            if (Crm.Source.IsLive && !Reload([("resource", rsc), ("commit-only", "1")]))
+            {
+                return false;
+            }
         }
 
         Crm.Messages.Info($"ordering {string.Join(' ', ids)} to stop");

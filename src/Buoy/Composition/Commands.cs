@@ -81,6 +81,11 @@ internal static class Commands
         switch (name)
         {
             case "balancer" or "haproxy":
+                if (BalancerHandle.SkipsCheck(args))
+                {
+                    return 0;
+                }
+
                 if (BalancerHandle.Replaces(args))
                 {
                     return BalancerHandle.Start();

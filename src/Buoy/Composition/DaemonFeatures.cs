@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Agents.Balancer;
 using Buoy.Cluster.Addresses;
 using Buoy.Cluster.Logging;
 using Buoy.Cluster.Parts;
@@ -38,6 +39,7 @@ internal sealed record DaemonFeatures(
         var quic = loop.Try(FaultReport.Quic, () => new QuicHost(daemon));
         Balancers.Quic = quic?.Links;
         var replica = new ReplicaHost(loop, daemon.Engine, Balancers.Hub, daemon.Send);
+        Balancers.Served = ServedTrees.In(daemon.StateDirectory);
         var sharing = loop.Try(FaultReport.Files,
             () => new SharingHost(daemon, Balancers, new DaemonTrials(daemon.Call), Writable));
         var probes = new ProbeHost(loop, daemon.Engine.LocalNodeId, daemon.Controller, daemon.Send, daemon.Logger)
@@ -52,18 +54,26 @@ internal sealed record DaemonFeatures(
         var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);
         var alerts = new AlertHost(daemon, () => StatusSampler.Sample(daemon.Call));
         var relay = new ProbeRelay(loop, daemon.Engine.LocalNodeId, ServeRelayed, daemon.Send, daemon.Respond);
-        var reload = new ReloadHost(loop, daemon.Engine, daemon.Executor, daemon.Send, daemon.Respond);
+        var reload = new ReloadHost(loop, daemon.Engine, daemon.Executor, daemon.Send, daemon.Respond,
+            sharing is null ? CannotCommit : sharing.Commit)
+        {
+            HasBalancer = () => new Cib.CibResources(daemon.Controller.Cib).Primitives.Any(static r => r.IsBalancer),
+        };
+        Balancers.ReloadAsked = reload.ReloadUnasked;
         probes.TargetsChanged += Balancers.ShareProbes;
         sharing?.ClientEvidence = () => (probes.Reports, traffic.Reports);
         protection.Disconnects.Requested += traffic.OnDisconnected;
 
-        // The sharing must see a request to reload before it is taken. The protection comes last, because the other
-        // parts' messages after a change of membership must not wait behind its records.
+        // The protection comes last, because the other parts' messages after a change of membership must not wait
+        // behind its records.
         return
         [
             acme, quic, replica, sharing, reload, traffic, evidence, probes, alerts, relay, new DrainHost(daemon),
             protection,
         ];
+
+        void CannotCommit(string resource, string? user, bool mayBeSkipped, Action<ReloadResult?> done) =>
+            done(Balancers.Served[resource] is null ? null : new(resource, 1, SharingHost.IsOffText, ""));
 
         Task<string> ServeRelayed(string text)
         {

@@ -112,17 +112,20 @@ public sealed class LuaTests : IDisposable
         Assert.Contains(loaded.Diagnostics, d => d.Text.Contains("haproxy.cfg:") && d.Text.Contains(expected));
     }
 
-    /// <summary><c>buoy apply</c> checks staged files before it installs them, so all must be read that way.</summary>
+    /// <summary>A cluster's balancer loads a revision and not the disk, so all files must be read that way.</summary>
     [Fact]
-    public void Files_OfScriptsAndAgents_AreReadFromTheStagingDirectory()
+    public void Files_OfScriptsAndAgents_AreReadFromTheTree()
     {
         string staged = Directory.CreateDirectory(_files["staging"] + _files[""]).FullName;
         File.WriteAllText($"{staged}/a.lua", "\ufeff#!/usr/bin/lua\r\nrequire 'own'\r\n");
         File.WriteAllText($"{staged}/own.lua", "Map.new('m.map') core.register_action('a', {'http-req'}, print)");
         File.WriteAllText($"{staged}/m.map", "a b\n");
         File.WriteAllText($"{staged}/spoe.conf", "\ufeffspoe-agent a\r\n\tuse-backend b");
+        var tree = new FileTree(Directory.GetFiles(staged).ToDictionary(
+            file => _files[Path.GetFileName(file)], static file => new TreeEntry(TreeKind.File, file)));
+        File.WriteAllBytes(_files["index"], tree.ToBytes(_files["index"]));
         var loaded = ReferencedFiles.Record(
-            new(), _files["staging"], () => Load("error('installed')", "filter spoe config spoe.conf\nbackend b"));
+            new(), _files["index"], () => Load("error('installed')", "filter spoe config spoe.conf\nbackend b"));
         Assert.Empty(loaded.Diagnostics.Select(static d => d.Text));
     }
 

@@ -3,6 +3,7 @@ using Buoy.Balancer.Host;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Tests.Control;
+using Buoy.Linux.Files;
 
 namespace Buoy.Balancer.Tests.Host;
 
@@ -27,12 +28,13 @@ public sealed class StartToleranceTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Lines))]
-    public void Name_ThatHasGone_StopsOnlyARunWithoutACluster_AndTheCommitThatAddsIt(string line)
+    public void Name_ThatHasGone_StopsOnlyARunWithoutACluster_AndACommitUnlessAServerHadIt(string line)
     {
         Assert.Null(Load(Tolerance(line, isRunByCluster: false)));
         Assert.Null(Load(Tolerance(line, isCommit: true)));
         Assert.Null(Load(Tolerance(line, isCommit: true, served: "")));
-        Assert.NotNull(Load(Tolerance(line, isCommit: true, served: line)));
+        bool isServers = line.StartsWith("server", StringComparison.Ordinal) && line.Contains("NAME:80");
+        Assert.Equal(isServers, Load(Tolerance(line, isCommit: true, served: line)) is not null);
         var warning = Load(Tolerance(line))!.First(static d => d.Text.Contains(Gone, StringComparison.Ordinal));
         Assert.Equal((Severity.Warning, true), (warning.Severity, warning.Advisory));
     }
@@ -86,8 +88,9 @@ public sealed class StartToleranceTests : IDisposable
         File.WriteAllText(file, Text(line));
         if (served is not null)
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(tree + file)!);
-            File.WriteAllText(tree + file, Text(served));
+            File.WriteAllText(_scratch["content"], Text(served));
+            var entries = new Dictionary<string, TreeEntry> { [file] = new(TreeKind.File, _scratch["content"]) };
+            File.WriteAllBytes(tree!, new FileTree(entries).ToBytes(tree!));
         }
 
         return new(isRunByCluster, isCommit, tree, [file], new LoadOptions { RefusesDamagedPem = isCommit });

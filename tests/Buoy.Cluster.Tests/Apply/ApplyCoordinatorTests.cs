@@ -1,5 +1,5 @@
 using Buoy.Control;
-using Buoy.Features.Apply;
+using Buoy.Features.Apply.Commits;
 
 namespace Buoy.Cluster.Tests;
 
@@ -11,15 +11,22 @@ public sealed class ApplyCoordinatorTests
     private static readonly TrialBaseline Baseline = new("", [new("n1", new("http://site/", "10.0.0.1"))], [], []);
     private static readonly TrialResult Passes = new([]) { PassedUrls = ["http://site/"] };
 
-    private static readonly ApplyFacts Installed = new(
-        new("new", "old", [1, 2]) { Run = new(1, 1, RevisionCause.Apply, "new") { Baseline = Baseline } },
-        Stamp, null, [new(1, "n1", new(Stamp, true, null))], new([]))
+    private static readonly Commit Head = new(Stamp, 1, "new", "new",
+        new(1, new Dictionary<uint, long> { [1] = Stamp }, []) { Founders = [1, 2], Conflicts = [] })
+    {
+        Revisions = [],
+        Run = new(1, 1, RevisionCause.Apply, "new") { Baseline = Baseline },
+    };
+
+    private static readonly ApplyFacts Installed = new([Head], [], [new(1, "n1", new(Stamp, true, null))], new([]))
     {
         Members = [1],
         MayServe = true,
+        NextStamp = 300,
     };
 
-    private static readonly ApplyFacts Settled = Installed with { Verdict = new(Stamp, null, [], ["n1"]) };
+    private static readonly ApplyFacts Settled = Installed with { Verdicts = [new(Stamp, null, [], ["n1"])] };
+    private static readonly FileResponse Staged = new("n1") { TakesCommits = true, IsPassive = false };
 
     private readonly ApplyCoordinator _coordinator = new(1);
 
@@ -43,7 +50,7 @@ public sealed class ApplyCoordinatorTests
     {
         Assert.Single(Begin(Settled, 0).OfType<StageFiles>());
         var busy = Settled with { IsOtherOpen = true };
-        var waiting = _coordinator.Handle(new FilesStaged(Request, [new("n1")]), busy, 10);
+        var waiting = _coordinator.Handle(new FilesStaged(Request, [Staged]), busy, 10);
         Assert.Contains("waits", Assert.IsType<PrintOutput>(Assert.Single(waiting)).Output.Text);
         Assert.IsType<StageFiles>(Assert.Single(_coordinator.Handle(new ApplyTick(), Settled, 20)));
     }
@@ -54,7 +61,7 @@ public sealed class ApplyCoordinatorTests
         Begin(Settled, 0);
         _coordinator.Handle(new ApplyTick(), Settled with { IsOtherOpen = true }, 10);
         Assert.IsType<StageFiles>(
-            Assert.Single(_coordinator.Handle(new FilesStaged(Request, [new("n1")]), Settled, 20)));
+            Assert.Single(_coordinator.Handle(new FilesStaged(Request, [Staged]), Settled, 20)));
     }
 
     [Fact]
@@ -67,10 +74,69 @@ public sealed class ApplyCoordinatorTests
         Assert.IsType<StageFiles>(Assert.Single(_coordinator.Handle(new ApplyTick(), late, 70_000)));
     }
 
-    private List<ApplyEffect> Begin(ApplyFacts facts, long now)
+    [Fact]
+    public void Commit_BesideAnEarlierRelease_IsRefusedWithoutBlamingTheFiles()
     {
-        _coordinator.Handle(new ApplyRequested(Request, new("lb")), facts, now);
-        return _coordinator.Handle(
-            new FilesPacked(Request, new("n1") { Version = "next", Content = "next" }), facts, now);
+        Begin(Settled, 0);
+        var effects = _coordinator.Handle(new FilesStaged(Request, [Staged, new("n2")]), Settled, 10);
+        Assert.Contains("n2 runs an earlier release; finish the upgrade first", ErrorOf(effects));
+        Assert.Empty(effects.OfType<PublishRefusal>());
+    }
+
+    [Fact]
+    public void Stage_ThatANodesDeathInterrupts_IsRepeated()
+    {
+        Begin(Settled, 0);
+        var lost = new FileResponse("n2", "gone") { TakesCommits = true, IsInterrupted = true };
+        Assert.Empty(_coordinator.Handle(new FilesStaged(Request, [Staged, lost]), Settled, 10));
+        Assert.IsType<StageFiles>(Assert.Single(_coordinator.Handle(new ApplyTick(), Settled, 1010)));
+    }
+
+    [Theory]
+    [InlineData("apply", "difference", "needs --yes")]
+    [InlineData("apply", "failed candidate", "needs --yes")]
+    [InlineData("apply", "no candidate", null)]
+    [InlineData("yes", "most addresses", null)]
+    [InlineData("yes", "certificate", "loses its certificate")]
+    [InlineData("force", "certificate", null)]
+    [InlineData("reload", "difference", null)]
+    [InlineData("reload", "half the addresses", null)]
+    [InlineData("reload", "most addresses", "turn away 3 of the 4")]
+    [InlineData("reload", "crash", "crashed")]
+    [InlineData("reload", "no candidate", null)]
+    [InlineData("reload", "certificate", "loses its certificate")]
+    public void Change_IsCommittedOrRefused_ByWhatItsStageShows(string door, string finding, string? refusal)
+    {
+        var differs =
+            new CandidateReport { Differences = [new(DifferenceKind.Denial, "get 403", "", 1, [], [])], Weight = 9 };
+        var staged = finding switch
+        {
+            "difference" => Staged with { Trial = differs },
+            "half the addresses" =>
+                Staged with { Trial = differs with { ServedAddresses = 4, AddressesTurnedAway = 2 } },
+            "most addresses" => Staged with { Trial = differs with { ServedAddresses = 4, AddressesTurnedAway = 3 } },
+            "failed candidate" => Staged with { Trial = new("too slow") { HasFailed = true } },
+            "crash" => Staged with { Trial = new("signal 11") { HasCrashed = true } },
+            "no candidate" => Staged with { Trial = new("no namespaces") },
+            _ => Staged with { LostCertificates = ["a loses its certificate"] },
+        };
+        Begin(Settled, 0,
+            new("lb") { NeedsConsent = door != "yes", IsForced = door == "force", IsReload = door == "reload" });
+        _coordinator.Handle(new FilesStaged(Request, [staged]), Settled, 10);
+        var effects = _coordinator.Handle(new BaselineMeasured(Request, Baseline), Settled, 20);
+        Assert.Equal(refusal is null, effects.OfType<CommitFiles>().Any());
+        Assert.Equal(refusal is not null, effects.OfType<PublishRefusal>().Any());
+        Assert.Contains(refusal ?? "", ErrorOf(effects));
+    }
+
+    private static string ErrorOf(List<ApplyEffect> effects) =>
+        effects.OfType<FinishRequest>().SingleOrDefault()?.End.Error ?? "";
+
+    private List<ApplyEffect> Begin(ApplyFacts facts, long now, ApplyRequest? request = null)
+    {
+        _coordinator.Handle(new ApplyRequested(Request, request ?? new("lb")), facts, now);
+        var draft =
+            new PackedFiles { Version = "next", Content = "next", Base = "new", Edits = [new("/cfg", "1", true)] };
+        return _coordinator.Handle(new FilesPacked(Request, draft), facts, now);
     }
 }

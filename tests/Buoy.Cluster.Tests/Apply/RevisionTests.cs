@@ -1,6 +1,7 @@
 using System.Text;
 using Buoy.Control;
 using Buoy.Features.Apply;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 
 namespace Buoy.Cluster.Tests;
@@ -51,31 +52,36 @@ public sealed class RevisionTests : IDisposable
             2, new RevisionList([.. common.With(Load(2, "b")).All, .. common.With(Load(3, "b")).All]).All.Count);
     }
 
-    [Theory]
-    [InlineData(RevisionCause.Reload, RevisionCause.Reload, 1)]
-    [InlineData(RevisionCause.Reload, RevisionCause.Apply, null)]
-    [InlineData(RevisionCause.Apply, RevisionCause.Failover, 2)]
-    [InlineData(RevisionCause.Undo, RevisionCause.Reload, null)]
-    [InlineData(RevisionCause.Return, RevisionCause.Reload, null)]
-    public void WayBack_BehindALoad_IsNamedOnlyForAnApply(string third, string fourth, int? expected)
+    [Fact]
+    public void ListThatAJobRewrites_PushesOutNoWayBack()
     {
-        string[] causes = [RevisionCause.Restart, RevisionCause.Apply, third, fourth];
-        var list = new RevisionList(causes.Select((how, i) => Load(i + 1, $"{i}") with { How = how }));
-        Assert.Equal(expected, list.BeforeOvertakenApply?.Number);
+        Revision Data(int id, string file) => Load(id, $"{id}") with { IsData = true, Changed = [file] };
+        var list = new RevisionList([Load(1, "first"), Data(2, "list"), Load(3, "change"), Data(4, "pem")]);
+        for (int id = 5; id <= 500; id++)
+        {
+            list = list.With(Data(id, "list"));
+        }
+
+        Assert.Equal([1, 2, 3, 4, 498, 499, 500], list.All.Select(static r => r.Number));
+        Assert.Equal((3, 2), (list.LastChange!.Number, list.Before(list.LastChange)!.Number));
     }
 
     [Theory]
     [InlineData("a", null)]
     [InlineData("a b", 1)]
     [InlineData("a b a", 2)]
-    [InlineData("a b c! b", 1)]
-    [InlineData("a b c! b d", 4)]
-    [InlineData("a c! a", null)]
+    [InlineData("a b c! b<", 1)]
+    [InlineData("a b c! b< d", 4)]
+    [InlineData("a c! a<", null)]
     public void Undo_AfterTheseLoads_SkipsWhatWentBack(string loads, int? expected)
     {
         var list = new RevisionList(
-            loads.Split(' ').Select((word, i) => Load(i + 1, word[..1]) with { WentBack = word.EndsWith('!') }));
-        Assert.Equal(expected, list.UndoTarget?.Number);
+            loads.Split(' ').Select((word, i) => Load(i + 1, word[..1]) with
+            {
+                WentBack = word.EndsWith('!'),
+                How = word.EndsWith('<') ? RevisionCause.Rollback : RevisionCause.Reload,
+            }));
+        Assert.Equal(expected, list.Before(list.LastChange)?.Number);
     }
 
     [Theory]
@@ -101,11 +107,11 @@ public sealed class RevisionTests : IDisposable
         var store = new FileStore(Path.Combine(_root, "files"));
         byte[][] versions = [Pack(("map", "large"), ("cfg", "one"), ("empty", "")),
             Pack(("map", "large"), ("cfg", "two"))];
-        string[] names = Array.ConvertAll(versions, store.Keep);
+        string[] names = Array.ConvertAll(versions, version => Keep(store, version));
         Assert.Equal(versions, names.Select(store.Load));
         Assert.Single(Contents(), static text => text == "large");
 
-        store.Prune(new HashSet<string?>(), new HashSet<string?> { names[1] });
+        store.Prune(new HashSet<string?> { names[1] }, new HashSet<string>());
         Assert.False(store.Has(names[0]));
         Assert.Equal(versions[1], store.Load(names[1]));
         Assert.DoesNotContain("one", Contents());
@@ -118,11 +124,11 @@ public sealed class RevisionTests : IDisposable
     {
         var store = new FileStore(Path.Combine(_root, "files"));
         byte[] version = Pack(("cfg", "one"));
-        string name = store.Keep(version);
+        string name = Keep(store, version);
         File.WriteAllText(ContentFiles().Single(static file => File.ReadAllText(file) == "one"), "eno");
         Assert.Throws<IOException>(() => store.Load(name));
         Assert.False(store.Has(name));
-        Assert.Equal(version, store.Load(store.Keep(version)));
+        Assert.Equal(version, store.Load(Keep(store, version)));
     }
 
     [Fact]
@@ -130,7 +136,7 @@ public sealed class RevisionTests : IDisposable
     {
         const string Key = "-----BEGIN PRIVATE KEY-----";
         var store = new FileStore(Path.Combine(_root, "files"));
-        string name = store.Keep(Pack(("pem", Key)));
+        string name = Keep(store, Pack(("pem", Key)));
         File.WriteAllText(Path.Combine(_root, "pem"), "replaced");
         Assert.DoesNotContain(Key, Encoding.UTF8.GetString(store.Load(name)));
         Assert.Equal(Key, Encoding.UTF8.GetString(store.Open(name).Items.Single(static i => i.IsSecret).Content!));
@@ -142,12 +148,12 @@ public sealed class RevisionTests : IDisposable
         const string Key = "-----BEGIN PRIVATE KEY-----";
         var store = new FileStore(Path.Combine(_root, "files"));
         byte[] deleted = Pack(("gone.pem", $"{Key} gone"), ("gone.cfg", "an edit"));
-        string version = store.Keep(deleted);
+        string version = Keep(store, deleted);
         store.Save(deleted);
-        string kept = store.Keep(Pack(("kept.pem", $"{Key} kept")));
+        string kept = Keep(store, Pack(("kept.pem", $"{Key} kept")));
         string copies = store.KeepCopies(Directory.GetFiles(_root));
 
-        store.Purge(new HashSet<string?> { version }, new HashSet<string?>(), new HashSet<string?> { kept }, false);
+        store.Purge(new HashSet<string?> { version }, new HashSet<string?> { kept }, new HashSet<string>(), false);
         var left = Directory.GetFiles(Path.Combine(_root, "files"), "*", SearchOption.AllDirectories);
         Assert.DoesNotContain(left, static file => File.ReadAllText(file).Contains($"{Key} gone"));
         Assert.False(store.Has(version));
@@ -155,18 +161,13 @@ public sealed class RevisionTests : IDisposable
         Assert.Equal(["gone.cfg", "kept.pem"], Directory.GetFiles(copies + _root).Select(Path.GetFileName).Order());
     }
 
-    [Fact]
-    public void Key_ThatArrivesAfterItsRevision_IsKeptThen()
+    private static string Keep(FileStore store, byte[] bytes)
     {
-        const string Key = "-----BEGIN PRIVATE KEY-----";
-        var store = new FileStore(Path.Combine(_root, "files"));
-        byte[] version = Pack(("pem", Key));
-        File.WriteAllText(Path.Combine(_root, "pem"), "the earlier one");
-        string name = store.Keep(version);
-        Assert.False(store.Keep(name));
-        File.WriteAllText(Path.Combine(_root, "pem"), Key);
-        Assert.True(store.Keep(name));
-        Assert.Contains(Key, Contents());
+        string version = store.Save(bytes);
+        store.Keep(version);
+        store.Prune(Directory.GetFiles(Path.GetDirectoryName(store.Contents)!)
+            .Select(Path.GetFileNameWithoutExtension).ToHashSet(), new HashSet<string>());
+        return version;
     }
 
     private static Revision Load(int second, string content) =>

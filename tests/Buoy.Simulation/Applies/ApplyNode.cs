@@ -1,24 +1,28 @@
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Buoy.Control;
 using Buoy.Features.Apply;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Probes;
 using Buoy.Replication;
 
 namespace Buoy.Simulation.Applies;
 
 /// <summary>
-/// A node with the product's coordinator, journal and replication. Its disk, its balancer and its probes are models: a
-/// version is a name, which says whether its probes fail ("bad") or no balancer can load it ("broken").
+/// A node with the product's coordinator, judge, journal, merges and replication. Its disk, its balancer and its probes
+/// are models: a file's content is a name, which says whether the probes fail ("bad") or no balancer can load it
+/// ("broken").
 /// </summary>
 internal sealed class ApplyNode(ApplyWorld world, uint id)
 {
     private static readonly Probe SiteProbe = new("http://site/", "10.0.0.1");
 
     private readonly List<Frame> _stored = [];
-    private readonly Dictionary<(string Key, long Stamp), object?> _parsed = [];
+
+    /// <summary>The versions for which this node has a tree, so that they need no room.</summary>
+    private readonly HashSet<string> _trees = [];
     private ApplyCoordinator _coordinator = new(id);
     private bool _isInstalling;
+    private long _installed, _retryAt;
     private int _life;
 
     public uint Id => id;
@@ -27,20 +31,21 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
 
     public bool IsUp { get; private set; }
 
+    public bool IsActive { get; set; }
+
+    public bool IsDiskFull { get; set; }
+
     public ReplicaHub Hub { get; private set; } = new(0);
 
-    public string Disk { get; private set; } = ApplyWorld.First;
+    public CommitLog Log { get; private set; } = null!;
 
-    /// <summary>False while the disk has an operator's edit.</summary>
-    public bool IsDiskApplied { get; private set; } = true;
+    public Dictionary<string, string> Disk { get; } = ApplyWorld.FilesOf(ApplyWorld.First);
 
-    /// <summary>Null: the node is passive.</summary>
-    public string? Serving { get; private set; }
+    /// <summary>The version that this node's balancers load.</summary>
+    public string Tree { get; private set; } = ApplyWorld.First;
 
-    /// <summary>By version: when this node last installed it.</summary>
-    public Dictionary<string, long> Installed { get; } = [];
-
-    private Journal Journal => Hub[ReplicaHub.ClusterScope];
+    /// <summary>The versions that this node has ever installed.</summary>
+    public HashSet<string> Installed { get; } = [];
 
     public void Start()
     {
@@ -48,13 +53,14 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
         _coordinator = new(id);
         _isInstalling = false;
         Hub = new ReplicaHub((int)id) { Self = id };
-        _stored.ForEach(entry => Journal.Take(entry));
+        _stored.ForEach(entry => Hub[ReplicaHub.ClusterScope].Take(entry));
+        Log = new CommitLog(new ClusterJournal(Hub, () => world.Time), "lb", static node => $"n{node}");
         Hub.HasOutput = () => world.Transmit(this);
         Hub.Changed += () => After(0, Tick);
         Hub.Received += (_, entry) =>
         {
-            // The last entries before a power cut may not have reached the disk.
-            After(world.Draw(0, 20), () => _stored.Add(entry));
+            // The journal is written whole, and its last entries before a power cut may not have reached the disk.
+            After(10, () => _stored.Add(entry));
             After(0, Tick);
         };
         Poll();
@@ -63,55 +69,53 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
     public void Crash()
     {
         IsUp = false;
-        Serving = null;
+        IsActive = false;
         _life++;
     }
 
-    public void Edit(string version)
-    {
-        Disk = version;
-        IsDiskApplied = false;
-    }
-
-    /// <summary>A reload, or the start of the resource.</summary>
-    public void Load(string how)
-    {
-        if (!ApplyWorld.IsBroken(Disk))
-        {
-            Serving = Disk;
-            world.Judge.OnLoaded(this);
-            Record(how);
-        }
-    }
-
-    public void Stop() => Serving = null;
-
     public void Request(ApplyRequest request)
     {
-        long requestId = NextStamp();
+        long requestId = Hub[ReplicaHub.ClusterScope].NextStamp(world.Time);
         world.Judge.OnRequest(this, requestId, request);
         Handle(new ApplyRequested(requestId, request with { Resource = "lb" }));
     }
 
     public ApplyFacts Facts()
     {
-        var entry = Journal[Journal.KeyOf("applied")];
-        long stamp = entry?.Stamp ?? 0;
         var online = Hub.Peers.Append(id).Order().ToList();
-        var verdicts = Read("verdict", SharingJson.Default.ApplyVerdict);
-        var revisions = Read("revisions", SharingJson.Default.StoredRevisions).SelectMany(static s => s.Revisions);
-        return new(Parse(entry, SharingJson.Default.AppliedFiles), stamp,
-            verdicts.FirstOrDefault(verdict => verdict.Applied == stamp),
-            online.ConvertAll(node => new NodeResult(node, $"n{node}", ResultOf(node, stamp))), new(revisions))
+        return Log.Facts(online) with
         {
             Nodes = [.. world.Nodes.Select(static node => node.Id)],
             Members = world.PartitionOf(this).ConvertAll(static node => node.Id),
             Offline = [.. world.Nodes.Where(node => !online.Contains(node.Id)).Select(static node => node.Name)],
             IsCatchingUp = Hub.IsCatchingUp,
+            HasQuorum = world.MayServe(this),
             MayServe = world.MayServe(this),
-            Served = Serving is null ? null : new(0, default, Name, "", Serving) { Version = Serving },
+            Served = IsActive ? new(_installed, Tree, Tree, Tree) : null,
         };
     }
+
+    private static FileSet SetOf(string version) =>
+        new([.. ApplyWorld.FilesOf(version).Select(static file => new FileItem(file.Key, FileKind.File, file.Value))]);
+
+    private static PackedFiles Describe(string version, string earlier) => new()
+    {
+        Version = version,
+        Content = version,
+        Changes = FileMerge.Changes(SetOf(version), SetOf(earlier), static path => path == ApplyWorld.Configuration),
+    };
+
+    private static string Describe(ApplyEffect effect) => effect switch
+    {
+        CommitFiles { Commit: { Run: { } run } commit } => $"commits {commit.Version} by {run.How}, back to "
+            + $"{run.WayBack?.Version}, passed {run.Baseline?.Passed.Count}, rollback {run.Failure is not null}, late "
+            + $"{run.IsLate}, conflicts "
+            + $"{string.Join(' ', commit.History.Conflicts.SelectMany(c => c.Lost, (_, m) => m.Digest))}",
+        PublishVerdict publish => $"verdict {publish.Verdict.Probes}: {publish.Verdict.Error?.Split('\n')[0]}",
+        PrintOutput print => $"prints {print.Output.Text.Split('\n', ';')[0]}",
+        FinishRequest finish => $"finishes: {finish.End.Error?.ReplaceLineEndings("; ")}",
+        _ => effect.GetType().Name,
+    };
 
     private void After(int ms, Action action)
     {
@@ -133,52 +137,83 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
 
     private void Tick()
     {
+        if (Log.LastResultOf(id) is null)
+        {
+            Log.Publish(new InstallResult(0, false, null));
+        }
+
         Handle(new ApplyTick());
         var facts = Facts();
-        if (facts.Applied is null || facts.IsCatchingUp || _isInstalling || ResultOf(id, facts.Stamp) is not null
-            || ApplyJudge.MustMeasureFirst(facts, id))
+        if (facts.IsCatchingUp || _isInstalling)
+        {
+            return;
+        }
+
+        if (facts.Head is not { } head)
+        {
+            if (IsActive)
+            {
+                Log.Publish(new NextCommit(facts, id).Start(Describe(Tree, Tree)));
+            }
+
+            return;
+        }
+
+        var result = Log.ResultOf(id);
+        bool holds = _installed == head.Id && result is { Error: null };
+        bool waits = result is { Error: not null } && world.Now < _retryAt;
+        if (holds || waits || facts.Rival is not null || ApplyJudge.MustMeasureFirst(facts, id))
         {
             return;
         }
 
         _isInstalling = true;
         world.Judge.OnInstall(this, facts);
-        After(world.Draw(10, 300), () => Install(facts));
+        After(world.Draw(10, 300), () => Install(head));
     }
 
-    private void Install(ApplyFacts facts)
+    private void Install(Commit head)
     {
-        var applied = facts.Applied!;
-        world.Note($"{Name}: installs {applied.Version}");
-        Disk = applied.Version;
-        IsDiskApplied = true;
-        Installed[Disk] = world.Now;
-        bool isBroken = ApplyWorld.IsBroken(Disk);
-        if (Serving is not null && !isBroken)
+        if (Log.Head?.Id != head.Id)
         {
-            var revisions = Facts().Revisions;
-            if (applied.Run!.Failure is not null && revisions.Current?.Content == applied.Run.Content)
-            {
-                Publish(revisions.With(revisions.Current with { WentBack = true }));
-            }
+            _isInstalling = false;
+            return;
+        }
 
-            Serving = Disk;
-            Record(applied.Run.Failure is null ? applied.Run.How : RevisionCause.Rollback);
+        bool hasRoom = !IsDiskFull || _trees.Contains(head.Version) || head.Version == Tree;
+        string? error = hasRoom ? null : "the disk is full";
+        if (hasRoom)
+        {
+            world.Note($"{Name}: installs {head.Version}");
+            FollowOnDisk(head);
+            _trees.UnionWith([Tree, head.Version]);
+            (Tree, _installed) = (head.Version, head.Id);
+            Installed.Add(Tree);
+            error = ApplyWorld.IsBroken(Tree) ? "it cannot load" : null;
         }
 
         After(world.Draw(0, 200), () =>
         {
             _isInstalling = false;
-            Put(new(facts.Stamp, true, isBroken ? "it cannot load" : null), SharingJson.Default.InstallResult,
-                "result", $"{id}");
+            _retryAt = world.Now + 2000;
+            Log.Publish(new InstallResult(head.Id, hasRoom, error));
         });
     }
 
-    private void Record(string how) =>
-        Publish(Facts().Revisions.With(new Revision(NextStamp(), world.Time, Name, how, Disk) { Version = Disk }));
-
-    private void Publish(RevisionList list) =>
-        Put(new(StoredRevisions.CurrentFormat, list.All), SharingJson.Default.StoredRevisions, "revisions", $"{id}");
+    /// <summary>An edit stays, also after a way back, unless an apply replaces it.</summary>
+    private void FollowOnDisk(Commit head)
+    {
+        var before = ApplyWorld.FilesOf(Tree);
+        bool isApply = head.Run is { How: RevisionCause.Apply, Failure: null };
+        bool keepsEdit = head.Run is { Failure: not null, Edits.Count: > 0 } && head.Run.Node == id;
+        foreach (var (path, content) in ApplyWorld.FilesOf(head.Version))
+        {
+            if (isApply || (Disk[path] == before[path] && !keepsEdit))
+            {
+                Disk[path] = content;
+            }
+        }
+    }
 
     private void Handle(ApplyEvent e)
     {
@@ -190,117 +225,124 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
         }
     }
 
-    private static string Describe(ApplyEffect effect) => effect switch
-    {
-        CommitFiles { Applied: { Run: { } run } applied } => $"commits {applied.Version}, back to {run.WayBack}, "
-            + $"passed {run.Baseline?.Passed.Count}, rollback {run.Failure is not null}, late {run.IsLate}",
-        PublishVerdict publish => $"verdict {publish.Verdict.Probes}: {publish.Verdict.Error?.Split('\n')[0]}",
-        PrintOutput print => $"prints {print.Output.Text.Split('\n', ';')[0]}",
-        FinishRequest finish => $"finishes: {finish.End.Error?.ReplaceLineEndings("; ")}",
-        _ => effect.GetType().Name,
-    };
-
     private void CarryOut(ApplyEffect effect)
     {
         switch (effect)
         {
             case PackFiles pack:
-                var packed = new FileResponse(Name) { Version = Disk, Content = Disk };
+                var packed = Pack(pack);
                 After(world.Draw(5, 100), () => Handle(new FilesPacked(pack.Id, packed)));
                 break;
+            case ComposeFiles { Recipe: var recipe } compose:
+                var basis = recipe.Base is null ? null : SetOf(recipe.Base);
+                var (files, contested) = FileMerge.Of(recipe, SetOf(recipe.Onto), SetOf(recipe.Source), basis);
+                var composed =
+                    Describe(ApplyWorld.VersionOf(files.Digests()), compose.Head) with { Contested = contested };
+                After(world.Draw(5, 100), () => Handle(new FilesPacked(compose.Id, composed)));
+                break;
             case StageFiles stage:
-                var responses = world.PartitionOf(this).ConvertAll(node => node.Stage(stage.Request, Name));
+                var responses = world.PartitionOf(this).ConvertAll(node => node.Stage(stage.Request));
                 After(world.Draw(10, 300), () => Handle(new FilesStaged(stage.Id, responses)));
                 break;
             case MeasureBaseline measure:
-                After(world.Draw(5, 100), () => Measure(measure.Token));
+                Drive(new ProbeJudge(), new(), judge => Handle(new BaselineMeasured(measure.Token, judge.Measured)));
                 break;
-            case JudgeFiles judge:
-                After(world.Draw(5, 500), () => Probe(judge));
+            case JudgeFiles order:
+                Drive(new ProbeJudge(order.Baseline), new(), judge =>
+                    Handle(new FilesJudged(order.Stamp, judge.Result)));
                 break;
             case CommitFiles commit:
-                Put(commit.Applied, SharingJson.Default.AppliedFiles, "applied");
+                Log.Publish(commit.Commit);
                 break;
             case PublishVerdict publish:
-                Put(publish.Verdict, SharingJson.Default.ApplyVerdict, "verdict", $"{id}");
+                Log.Publish(publish.Verdict);
+                break;
+            case PublishRefusal publish:
+                Log.Publish(publish.Refusal);
                 break;
         }
     }
 
-    /// <summary>A trial sees a difference in every second version, and a broken probe if that one is bad.</summary>
-    private FileResponse Stage(FileRequest request, string asker)
+    private PackedFiles Pack(PackFiles order)
+    {
+        if (IsDiskFull)
+        {
+            return new("the disk is full");
+        }
+
+        var edits = Describe(ApplyWorld.VersionOf(Disk), Tree).Changes;
+        var refused = order.Request.IsReload ? order.Refusals.Of([.. edits]) : [];
+        var carried = edits.Where(edit => !refused.ContainsKey(edit.Path)).ToList();
+        var draft = new PackedFiles { Edits = carried, Skipped = [.. refused.Keys] };
+        if (order.Request.IsReload && carried.Count == 0)
+        {
+            return draft;
+        }
+
+        var files = ApplyWorld.FilesOf(Tree);
+        carried.ForEach(edit => files[edit.Path] = edit.Digest);
+        world.Judge.OnPacked(order.Id, carried);
+        return Describe(ApplyWorld.VersionOf(files), Tree) with
+        {
+            Base = Tree, Edits = carried, Skipped = draft.Skipped,
+        };
+    }
+
+    /// <summary>
+    /// A trial sees a difference in every second configuration, and a broken probe if that one is bad.
+    /// </summary>
+    private FileResponse Stage(FileRequest request)
     {
         string version = request.Version!;
-        bool isSeen = request.NeedsTrial && Serving is not null && Serving != version && version[^1] % 2 == 1;
+        string configuration = ApplyWorld.FilesOf(version)[ApplyWorld.Configuration];
+        bool isSeen = request.NeedsTrial && IsActive && Tree != version && configuration[^1] % 2 == 1;
         var trial = new CandidateReport
         {
             Differences = [new(DifferenceKind.Denial, "get 403", "", 0, [], [])],
-            BrokenProbes = ApplyWorld.IsBad(version) ? [new(asker, SiteProbe, new(false, "status 403"))] : [],
+            BrokenProbes = ApplyWorld.IsBad(version) ? [new("all", SiteProbe, new(false, "status 403"))] : [],
         };
-        return Stage(version) with { Trial = isSeen ? trial : null };
-    }
-
-    private FileResponse Stage(string version) => new(Name, world.Draw(0, 40) == 0 ? "the disk is full" : null)
-    {
-        IsCurrent = Disk == version && (Serving ?? version) == version,
-        Version = Disk == version ? null : Disk,
-        Use = new(Disk, Serving, [], IsDiskApplied ? null : "haproxy.cfg"),
-        Snapshot = Serving,
-        KeepsRevisions = true,
-    };
-
-    private void Measure(long token)
-    {
-        TrialBaseline baseline = new("", world.ProbePasses(this) ? [new(Name, SiteProbe)] : [], [], []);
-        After(world.Draw(0, 50), () => Handle(new BaselineMeasured(token, baseline)));
-    }
-
-    private void Probe(JudgeFiles judge)
-    {
-        // The real trial waits for a failover too.
-        if (world.IsFailingOver(this))
+        bool hasRoom = !IsDiskFull || _trees.Contains(version);
+        _trees.UnionWith(hasRoom ? [version] : []);
+        return new(Name, hasRoom ? null : "the disk is full")
         {
-            After(100, () => Probe(judge));
-            return;
-        }
-
-        bool passes = world.ProbePasses(this);
-        bool isBroken = !passes && judge.Baseline.Passed.Count > 0;
-        var result = new TrialResult(isBroken ? ["the probe fails"] : [])
-        {
-            FailedUrls = isBroken ? ["site"] : [],
-            PassedUrls = passes ? ["site"] : [],
+            TakesCommits = true,
+            IsPassive = !IsActive,
+            IsCurrent = Tree == version && Log.ResultOf(id) is { Error: null },
+            Tree = version,
+            ServedTree = Tree,
+            ServedVersion = Tree,
+            Trial = isSeen ? trial : null,
         };
-        After(world.Draw(0, 50), () => Handle(new FilesJudged(judge.Stamp, result)));
     }
 
-    private InstallResult? ResultOf(uint node, long stamp)
+    /// <summary>Each step of the product's judge takes some time, in which the cluster may change.</summary>
+    private void Drive(ProbeJudge judge, Sighting seen, Action<ProbeJudge> done)
     {
-        var result = Parse(Journal[Journal.KeyOf("result", $"{node}")], SharingJson.Default.InstallResult);
-        return result?.Applied == stamp ? result : null;
-    }
-
-    private IEnumerable<T> Read<T>(string kind, JsonTypeInfo<T> type)
-        where T : class => Journal.Below(Journal.KeyOf(kind)).Select(entry => Parse(entry, type)!);
-
-    private T? Parse<T>(Frame? entry, JsonTypeInfo<T> type)
-        where T : class
-    {
-        if (entry is null)
+        var step = judge.Next(seen, world.Now);
+        void Respond()
         {
-            return null;
+            if (step is AwaitRest && world.IsFailingOver(this))
+            {
+                After(100, Respond);
+                return;
+            }
+
+            Drive(judge, Look(step!), done);
         }
 
-        if (!_parsed.TryGetValue((entry.Key, entry.Stamp), out object? value))
-        {
-            value = _parsed[(entry.Key, entry.Stamp)] = SharingJson.Read(entry, type);
-        }
-
-        return (T?)value;
+        After(world.Draw(1, 60), step is null ? () => done(judge) : Respond);
     }
 
-    private long NextStamp() => Journal.NextStamp(world.Time);
-
-    private void Put<T>(T value, JsonTypeInfo<T> type, params ReadOnlySpan<string> key) => Hub.Publish(
-        new Frame(FrameKind.Entry, Journal.KeyOf(key), NextStamp(), JsonSerializer.SerializeToUtf8Bytes(value, type)));
+    private Sighting Look(ProbeStep step)
+    {
+        string placement = $"{world.Views} {world.ActiveOf(this)?.Name}";
+        var result = new ProbeResult(world.ProbePasses(this), "a response") { Status = 403 };
+        return step switch
+        {
+            ReadCluster => new() { Cluster = new(placement, [SiteProbe], []) },
+            SendProbes send =>
+                new() { Outcomes = [.. send.Probes.Select(probe => new ProbeOutcome("all", probe, result))] },
+            _ => new(),
+        };
+    }
 }

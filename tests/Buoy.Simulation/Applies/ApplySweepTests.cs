@@ -5,7 +5,7 @@ public sealed class ApplySweepTests(ITestOutputHelper output)
     [Theory]
     [InlineData(1, 40)]
     [InlineData(41, 1960, Traits = [LongAttribute.Trait, "sweeps"])]
-    public void Applies_WithReloadsCrashesAndPartitions_KeepTheInvariants(int from, int seeds)
+    public void Commits_WithDraftsCrashesPartitionsAndFullDisks_KeepTheInvariants(int from, int seeds)
     {
         List<string> failures = [];
         Dictionary<string, int> counts = [];

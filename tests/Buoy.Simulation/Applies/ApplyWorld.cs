@@ -4,11 +4,13 @@ using Buoy.Replication;
 namespace Buoy.Simulation.Applies;
 
 /// <summary>
-/// Two or three nodes on which operators apply, undo and reload at once, between crashes and partitions.
+/// Two or three nodes on which operators and jobs edit, apply, undo and reload at once, between crashes, partitions and
+/// full disks.
 /// </summary>
 internal sealed class ApplyWorld
 {
-    public const string First = "good0";
+    /// <summary>A version is the contents of its two files.</summary>
+    public const string First = "good0+list0", Configuration = "/haproxy.cfg", List = "/list";
 
     private const int Steps = 25, FailoverMs = 600, SettleMs = 15_000, ApplyMs = 3000;
 
@@ -31,6 +33,9 @@ internal sealed class ApplyWorld
 
     public List<string> Story { get; } = [];
 
+    /// <summary>How often the membership has changed.</summary>
+    public int Views { get; private set; }
+
     public long Now { get; private set; }
 
     public DateTimeOffset Time => DateTimeOffset.UnixEpoch.AddYears(50).AddMilliseconds(Now);
@@ -38,6 +43,11 @@ internal sealed class ApplyWorld
     public static bool IsBad(string version) => version.StartsWith("bad", StringComparison.Ordinal);
 
     public static bool IsBroken(string version) => version.StartsWith("broken", StringComparison.Ordinal);
+
+    public static Dictionary<string, string> FilesOf(string version) =>
+        new() { [Configuration] = version.Split('+')[0], [List] = version.Split('+')[1] };
+
+    public static string VersionOf(Dictionary<string, string> files) => $"{files[Configuration]}+{files[List]}";
 
     public ApplyWorld Run()
     {
@@ -70,12 +80,12 @@ internal sealed class ApplyWorld
     /// <summary>Each node of a pair may serve alone, so a partition gives two active nodes.</summary>
     public bool MayServe(ApplyNode node) => Nodes.Count == 2 || PartitionOf(node).Count >= 2;
 
-    public ApplyNode? ActiveOf(ApplyNode node) => PartitionOf(node).Find(static other => other.Serving is not null);
+    public ApplyNode? ActiveOf(ApplyNode node) => PartitionOf(node).Find(static other => other.IsActive);
 
     public bool IsFailingOver(ApplyNode node) => MayServe(node) && ActiveOf(node) is null
-        && PartitionOf(node).Exists(static other => !IsBroken(other.Disk));
+        && PartitionOf(node).Exists(static other => !IsBroken(other.Tree));
 
-    public bool ProbePasses(ApplyNode node) => ActiveOf(node) is { } active && !IsBad(active.Serving!);
+    public bool ProbePasses(ApplyNode node) => ActiveOf(node) is { } active && !IsBad(active.Tree);
 
     /// <summary>
     /// The ring: chunks arrive in order and a little later. A change of the view loses those under way.
@@ -103,7 +113,7 @@ internal sealed class ApplyWorld
 
     private void Act(ApplyNode node)
     {
-        int choice = Draw(0, 20);
+        int choice = Draw(0, 26);
         if (!node.IsUp)
         {
             Note($"{node.Name} starts");
@@ -119,13 +129,23 @@ internal sealed class ApplyWorld
             Note($"{node.Name} undoes");
             node.Request(new() { IsUndo = true });
         }
-        else if (choice < 13 && ActiveOf(node) is { } active)
+        else if (choice < 16)
         {
-            active.Edit(NewVersion());
-            Note($"{active.Name} reloads {active.Disk}");
-            active.Load(RevisionCause.Reload);
+            node.Disk[List] = $"list{++_versions}";
+            Note($"{node.Name} reloads {VersionOf(node.Disk)}");
+            node.Request(new() { IsReload = true });
         }
         else if (choice < 17)
+        {
+            node.Disk[Configuration] = NewVersion();
+            Note($"{node.Name} has the draft {node.Disk[Configuration]}");
+        }
+        else if (choice < 18)
+        {
+            node.IsDiskFull = !node.IsDiskFull;
+            Note($"{node.Name} has a full disk: {node.IsDiskFull}");
+        }
+        else if (choice < 22)
         {
             Note($"{node.Name} crashes");
             node.Crash();
@@ -146,15 +166,16 @@ internal sealed class ApplyWorld
     {
         string version = NewVersion();
         var request = new ApplyRequest { IsForced = Draw(0, 12) == 0, NeedsConsent = _versions % 5 == 0 };
+        request = Draw(0, 3) == 0 ? new() { IsReload = true } : request;
         var targets = Draw(0, 3) == 0 ? PartitionOf(node) : [node];
         foreach (var target in targets)
         {
-            target.Edit(version);
+            target.Disk[Configuration] = version;
         }
 
         foreach (var target in targets)
         {
-            Note($"{target.Name} applies {version}, forced: {request.IsForced}");
+            Note($"{target.Name} commits {version} by {request.Cause()}, forced: {request.IsForced}");
             target.Request(request);
             Pass(Draw(0, 100));
         }
@@ -169,6 +190,7 @@ internal sealed class ApplyWorld
 
     private void ChangeView()
     {
+        Views++;
         foreach (var node in Nodes.FindAll(static node => node.IsUp))
         {
             node.Hub.OnView([.. PartitionOf(node).Select(static member => member.Id)]);
@@ -176,19 +198,19 @@ internal sealed class ApplyWorld
             // Of two active nodes that meet, the first stays.
             if (!MayServe(node) || ActiveOf(node) != node)
             {
-                node.Stop();
+                node.IsActive = false;
             }
         }
     }
 
     private void FailOver()
     {
-        foreach (var node in Nodes.FindAll(static node => node.IsUp && !IsBroken(node.Disk)))
+        foreach (var node in Nodes.FindAll(static node => node.IsUp && !IsBroken(node.Tree)))
         {
             if (IsFailingOver(node))
             {
-                Note($"{node.Name} takes over with {node.Disk}");
-                node.Load(RevisionCause.Failover);
+                Note($"{node.Name} takes over with {node.Tree}");
+                node.IsActive = true;
             }
         }
     }
@@ -197,6 +219,7 @@ internal sealed class ApplyWorld
     {
         Note("all is repaired");
         _cutOff.Clear();
+        Nodes.ForEach(static node => node.IsDiskFull = false);
         Nodes.FindAll(static node => !node.IsUp).ForEach(static node => node.Start());
         ChangeView();
 

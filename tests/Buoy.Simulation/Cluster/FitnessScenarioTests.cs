@@ -61,40 +61,6 @@ public sealed class FitnessScenarioTests
         Assert.InRange(world.Watch.Takeovers, 3, 11);
     });
 
-    [Theory]
-    [InlineData("web", "old", false)]
-    [InlineData("renamed", "old", false)]
-    [InlineData("web", "new", true)]
-    public void LostServers_MoveOnlyToAStandbyWithTheSameFiles(string backend, string files, bool moves) =>
-        Play(2, world =>
-        {
-            var active = world.Machines.Single(static m => m.Kernel.Speaks);
-            var standby = world.Machines.Single(m => m != active);
-            var (ours, theirs) = (active.Daemon!.Context.Health, standby.Daemon!.Context.Health);
-            ours.SetLoaded(ClusterSetup.Balancer, "new");
-            theirs.SetLoaded(ClusterSetup.Balancer, files);
-            for (int i = 0; i < 8; i++)
-            {
-                active.NoteTrouble();
-                ours.Fail(new(ClusterSetup.Balancer, HealthRequirement.Servers, "web"), "web", Certainty.Relative);
-                theirs.Pass(new(ClusterSetup.Balancer, HealthRequirement.Servers, backend));
-                world.Run(InterMs);
-            }
-
-            Assert.Equal((moves, moves), (standby.Kernel.Speaks, Lacks(active).Any()));
-        });
-
-    [Fact]
-    public void ActiveNode_CountsAlsoWithOtherFiles() => Play(2, world =>
-    {
-        var active = world.Machines.Single(static m => m.Kernel.Speaks);
-        world.Machines.ToList().ForEach(m =>
-            m.Daemon!.Context.Health.SetLoaded(ClusterSetup.Balancer, m == active ? "new" : "old"));
-        Check(world, "web", m => m == active);
-        world.Run(20_000);
-        Assert.Single(Assert.Single(Lacks(active)).Fitter);
-    });
-
     private static IEnumerable<NodeImpairment> Lacks(Machine at) => NodeImpairment.Certain(at.Daemon!.Controller.Cib);
 
     /// <summary>Each node checks a backend, at times of its own.</summary>

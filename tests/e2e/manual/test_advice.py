@@ -64,11 +64,11 @@ def test_advice(site, prefix):
 def test_advice_on_files(site):
     first, second = open_shop(site)
     second.write(MAP, "/ closed\n")
-    obey(first, "Files differ on lb2")
+    obey(first, "An edit on lb2")
     await_status(first)
     for text in "closed", "open":
         on(site.nodes, f"echo / {text} >{MAP}")
-        obey(first, "has not loaded")
+        obey(first, "An edit on lb1")
         assert page(site) == text
         await_status(first)
 
@@ -76,10 +76,7 @@ def test_advice_on_files(site):
     on(site.nodes, f"cp {PEM} {outside}")
     on(first, f"sed -i 's|{PEM}|{outside}|' {HAPROXY_CFG}", "buoy apply")
     first.write(outside, certificate("renewed"), 0o600)
-    assert advice(first, "Files differ on lb2").startswith(f"Copy {outside} yourself")
-    command = advice(first, "Files differ on lb2").rpartition(": ")[2]
-    shutil.copy(first.file(outside), second.file(outside))
-    on(first, command)
+    obey(first, "An edit on lb1")
     fails_over(site)
     shows(second, "curl -skv https://localhost", "CN=renewed")
 
@@ -128,5 +125,5 @@ def test_advice_on_a_deleted_node(site):
 
     obey(first, "lb2 has a vote")
     invite(first, advice(first, "no other node").rpartition(": ")[2], new)
-    obey(first, "Files differ on lb3")
+    await_status(first, seconds=60)
     assert fails_over(site) is first

@@ -14,7 +14,7 @@ from lab.pair import HEAD, VIP, get, until
 from lab.system import certificate, sh
 
 # About how long a commit takes.
-COMMIT_MS = 60
+COMMIT_MS = 400
 SITE = HEAD + """frontend f
   bind :8080
   bind :8443 ssl crt /mnt/etc/certs
@@ -67,17 +67,26 @@ def test_differences(start):
     a, b = pair.active, pair.passive
     assert "The files are the same on n1 and n2" in a.buoy("diff")
     b.write("v.map", "k other\n")
-    line = f"haproxy: /mnt/etc/v.map on {b.name} differs from {a.name}'s"
+    line = f"{b.name} has not committed the changes of /mnt/etc/v.map"
     for node in pair.nodes:
         until("crm status names it", lambda: line in complaint(node))
         assert line in node.buoy("check", check=False)
-        labels = f'resource="haproxy",node="{b.name}",file="/mnt/etc/v.map"'
-        assert f"buoy_file_differs{{{labels}}} 1" in node.buoy("metrics")
+        labels = f'resource="haproxy",node="{b.name}",kind="unloaded"'
+        assert f"buoy_replication_problem{{{labels}}} 1" in node.buoy("metrics")
     assert "-k other\n+k 0\n" in a.refusal("diff")
     assert "-k other\n+k 0\n" in a.buoy("crm", "cluster", "diff", "/mnt/etc/v.map")
-    assert b.read("v.map") == "k other\n"
+    assert (b.read("v.map"), serves(b)) == ("k other\n", 0)
     a.buoy("crm", "cluster", "copy", "/mnt/etc/v.map")
     all_serve(pair, 0)
+
+
+def test_first_starts_with_other_files_are_reported(start):
+    pair = start(site(), before=lambda node: edit(node, node.number))
+    a, b = pair.active, pair.passive
+    until("crm status names it", lambda: f"/mnt/etc/v.map on {b.name} differs from {a.name}'s" in complaint(a))
+    assert f'buoy_file_differs{{resource="haproxy",node="{b.name}",file="/mnt/etc/v.map"}} 1' in a.buoy("metrics")
+    b.buoy("apply")
+    all_serve(pair, b.number)
 
 
 def test_apply_and_undo(start):
@@ -86,7 +95,7 @@ def test_apply_and_undo(start):
     held = http.client.HTTPConnection(VIP, 8080, timeout=3)
     held.connect()
     edit(b, 1)
-    b.write("certs/b.pem", certificate("b"), 0o600)
+    b.write("certs/b.pem", certificate("a"), 0o600)
     (b.mnt / "etc/certs/a.pem").unlink()
     said = b.buoy("apply")
     assert "-k 0\n+k 1\n" in said and "PRIVATE" not in said, said
@@ -139,8 +148,8 @@ def test_unloaded_edit(start):
     for node in pair.nodes:
         edit(node, 0, f"listen more\n  bind {b.address}:8099\n")
     a.refusal("reload")
-    line = f"{a.name} has not loaded the changes of /mnt/etc/haproxy.cfg"
-    until("crm status names it", lambda: complaint(b) == f"* haproxy: {line}")
+    line = f"{a.name} has not committed the changes of /mnt/etc/haproxy.cfg"
+    until("crm status names it", lambda: line in complaint(b))
     assert line in b.buoy("diff")
     assert f'buoy_replication_problem{{resource="haproxy",node="{a.name}",kind="unloaded"}} 1' in b.buoy("metrics")
     for node in pair.nodes:
@@ -151,32 +160,31 @@ def test_unloaded_edit(start):
 
 @pytest.mark.parametrize("changed", ["there", "elsewhere"])
 def test_late_apply(start, changed):
+    """The returning node serves the apply, and a later edit stays an edit."""
     pair = start(site())
     a, b = pair.active, pair.crash(pair.passive)
     until("the loss is noticed", lambda: pair.members(a) == 1)
     edit(a, 1)
     a.buoy("apply")
-    (b if changed == "there" else a).write("v.map", "k newer\n")
-    before = b.read("v.map")
+    editor = b if changed == "there" else a
+    editor.write("v.map", "k newer\n")
     pair.revive(b)
-    until("crm status names it", lambda: "changed since that apply" in complaint(a))
-    assert b.read("v.map") == before and "changed since that apply" in b.log.read_text()
-    assert "haproxy.cfg is newer" in b.refusal("apply")
+    until("crm status names it", lambda: f"{editor.name} has not committed" in complaint(a) and serves(b) == 1)
+    assert editor.read("v.map") == "k newer\n"
     edit(a, 2)
     a.buoy("apply")
     all_serve(pair, 2)
 
 
-def test_apply_of_older_files(start):
+def test_apply_keeps_what_a_reload_has_brought_since_the_edit(start):
     pair = start(site())
     a, b = pair.active, pair.passive
     edit(b, 1)
-    for name in "certs/b.pem", "certs/a.pem":
-        a.write(name, certificate("renewed"))
-        a.buoy("reload")
-        assert f"{name} is newer" in b.refusal("apply")
-    b.buoy("apply", "--force")
+    a.write("certs/b.pem", renewed := certificate("renewed"))
+    a.buoy("reload")
+    b.buoy("apply")
     all_serve(pair, 1)
+    assert [node.read("certs/b.pem") for node in pair.nodes] == [renewed] * 2
 
 
 def test_local_files(start):
@@ -185,12 +193,11 @@ def test_local_files(start):
     own = {(node, name): certificate(node.name) for node in pair.nodes for name in ("own.pem", f"own-{node.name}.pem")}
     for (node, name), text in own.items():
         node.write(f"certs/{name}", text)
-    for names, differing in ("conf.d/local.cfg,certs/own.pem", 2), ("'certs/own*'", 0):
-        a.shell(f"crm resource meta haproxy set local-files {names}")
-        until(lambda: complaint(a), lambda: len(a.call("membership")["Sharing"]["Differences"]) == differing)
+    a.shell("crm resource meta haproxy set local-files conf.d/local.cfg,certs/own.pem")
+    a.shell("crm resource meta haproxy set local-files 'certs/own*'")
     edit(a, 1)
     a.file("certs/a.pem").unlink()
-    for words, version, files in ([], 1, 2), (["--undo"], 0, 3):
+    for words, version, files in (["--force"], 1, 2), (["--undo"], 0, 3):
         a.buoy("apply", *words)
         all_serve(pair, version)
         assert all(node.read(f"certs/{name}") == text for (node, name), text in own.items())
@@ -241,14 +248,7 @@ def test_refusals(start):
     until("the port is taken", lambda: get(8099, host=b.address))
     refused("Address already in use")
     (a.mnt / "outside").write_text("/x\n")
-    edit(a, 1, "  acl x path -f /mnt/outside\n")
-    refused("/mnt/outside differs, but is outside")
     refused("is outside", ("crm", "cluster", "copy", "/mnt/outside"))
-    (b.mnt / "etc/certs/.out").symlink_to("/mnt")
-    a.write("certs/.out/outside", "/x\n")
-    edit(a, 1, "  acl x path -f /mnt/etc/certs/.out/outside\n")
-    refused("is outside")
-    assert not (b.mnt / "outside").exists()
     a.write("large", ("#" * 1023 + "\n") * 33 * 1024)
     edit(a, 1, "  acl x path -f /mnt/etc/large\n")
     refused("expected at most 10000 files and 32 MiB")
@@ -260,10 +260,23 @@ def test_refusals(start):
             a.write("v.map", f"k 1\n# {node.name} {part}\n")
             refused("No space left")
             full.unlink()
-    until("the difference is reported", lambda: "v.map" in complaint(b))
+    until("the difference is reported", lambda: "has not committed" in complaint(b))
     edit(a, 1)
     a.buoy("apply")
     all_serve(pair, 1)
+
+
+def test_files_outside_are_served_and_not_written(start):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    (a.mnt / "outside").write_text("/x\n")
+    (b.mnt / "etc/certs/.out").symlink_to("/mnt")
+    a.write("certs/.out/linked", "/x\n")
+    edit(a, 1, "  acl x path -f /mnt/outside -f /mnt/etc/certs/.out/linked\n")
+    is_done, said = attempt(a, "apply")
+    assert is_done and "leaves its disk alone" in said, said
+    all_serve(pair, 1)
+    assert not (b.mnt / "outside").exists() and not (b.mnt / "linked").exists()
 
 
 def test_load_fails(start):
@@ -272,9 +285,11 @@ def test_load_fails(start):
     for version, (editor, failing) in enumerate(itertools.product(pair.nodes, repeat=2), 1):
         edit(editor, version, fails_on(failing))
         assert "all nodes are back on the previous files" in editor.refusal("apply")
+        assert ([serves(node) for node in pair.nodes], editor.read("v.map")) == ([0, 0], f"k {version}\n")
+        assert "went back by itself" in editor.refusal("apply", "--undo")
+        editor.buoy("apply", "--revision", "1")
         all_serve(pair, 0)
         assert f"k {version}\n" in copies(editor)
-        assert "went back by itself" in editor.refusal("apply", "--undo")
 
 
 def test_address_of_one_node(start):
@@ -285,7 +300,7 @@ def test_address_of_one_node(start):
     edit(a, 1, own)
     assert f"{b.name}: Binding" in a.refusal("apply")
     assert (serves(a), b.read("v.map")) == (0, "k 0\n")
-    assert f"WARNING: the waiting balancer on {b.name}" in attempt(a, "apply", "--force")[1]
+    a.buoy("apply", "--force")
     until("the address is reported", lambda: a.address in str(a.call("membership")["Evidence"][pair.nodes.index(a)]))
     edit(a, 2, own)
     a.buoy("apply")
@@ -329,6 +344,7 @@ def test_files_that_are_too_large_can_be_dropped(start):
     for node in pair.nodes:
         node.write("large", ("#" * 1023 + "\n") * 33 * 1024)
         edit(node, 0, "  acl x path -f /mnt/etc/large\n")
+    pair.active.buoy("reload")
     edit(pair.active, 1)
     pair.active.buoy("apply")
     all_serve(pair, 1)
@@ -355,7 +371,7 @@ def test_edits_applies_and_undos(start, seed):
             accepted.add(disks[node])
             all_serve(pair, disks[node])
         elif is_done:
-            all_serve(pair, serves(active))
+            until("both serve it", lambda: serves(pair.passive) == serves(active))
         else:
             assert serves(active) == before
         assert serves(active) in accepted - wrong
@@ -365,38 +381,26 @@ def test_edits_applies_and_undos(start, seed):
 
 @pytest.mark.limit(3 * 3600)
 def test_crashes(start):
-    """Either node loses its power after each step of an apply, and at moments spread over its commit."""
+    """Either node loses its power at moments spread over an apply."""
     pair, versions = start(site()), itertools.count(1)
-    moments = ["packed", "staged", *(i * COMMIT_MS / 3 for i in range(4))]
+    moments = [i * COMMIT_MS / 5 for i in range(6)]
     for moment, from_active, origin_dies in itertools.product(moments, (True, False), (True, False)):
         origin, version = pair.active if from_active else pair.passive, next(versions)
         victim, before = origin if origin_dies else pair.other(origin), serves(origin)
         edit(origin, version)
-        request = {"Version": origin.call("files-pack", {"WithKeys": True})[0]["Version"]}
-        if moment != "packed":
-            assert not any(r.get("Error") for r in origin.call("files-stage", request))
-        if not isinstance(moment, str):
-            threading.Thread(target=commit, args=(origin, request), daemon=True).start()
-            time.sleep(moment / 1000)
+        threading.Thread(target=attempt, args=(origin, "apply"), daemon=True).start()
+        time.sleep(moment / 1000)
         pair.revive(pair.crash(victim))
 
         def outcome():
             if all(serves(n) == version and not complaint(n) for n in pair.nodes):
                 return "both run the new files"
-            reported = all("differs" in text and "applied files" not in text for text in map(complaint, pair.nodes))
-            return reported and pair.other(origin).read("v.map") == f"k {before}\n" and "both report the difference"
+            return all(serves(n) == before for n in pair.nodes) and "not committed" in complaint(origin) \
+                and "both run the previous files"
         result = until(lambda: f"{[serves(n) for n in pair.nodes]} {complaint(pair.active)}", outcome)
-        print(f"  {moment if isinstance(moment, str) else f'{moment:.0f} ms into the commit'}, from the "
-              f"{'active' if from_active else 'passive'} node, {'it' if origin_dies else 'the other'} crashes:",
-              result, flush=True)
+        print(f"  {moment:.0f} ms into the apply, from the {'active' if from_active else 'passive'} node,",
+              "it crashes:" if origin_dies else "the other crashes:", result, flush=True)
         until("an apply goes through", lambda: subprocess.run(origin.inside("buoy", "apply"),
                                                               capture_output=True).returncode == 0)
         all_serve(pair, version)
         pair.settle()
-
-
-def commit(node, request):
-    try:
-        node.call("files-commit", request)
-    except OSError:
-        pass  # It has lost its power.

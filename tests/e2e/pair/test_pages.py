@@ -104,7 +104,7 @@ def test_console(start):
     url, tunnel = "http://u:secret@localhost:9665/", f"--host-resolver-rules=MAP localhost {pair.active.address}"
     screenshot(url, f"{SHOTS}/console.png", "1440,1150", tunnel)
     pair.passive.write("haproxy.cfg", SITE + "# edited\n")
-    until("the difference is shown", lambda: f"Files differ on {pair.passive.name}" in page(pair.active))
+    until("the difference is shown", lambda: f"An edit on {pair.passive.name} is not committed" in page(pair.active))
     screenshot(url, f"{SHOTS}/console-narrow-dark.png", "500,1900", "--force-dark-mode", tunnel)
     press(pair.active, "server/ready/app/app2")
     until("it is ready on both", lambda: "MAINT" not in pair.passive.ask("show stat"))

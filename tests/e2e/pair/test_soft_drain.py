@@ -117,14 +117,12 @@ def test_new_rule_reaches_a_draining_node(pair, leaving):
     assert get(80)[0] == 403
 
 
-def test_draining_standby_follows_its_files_and_only_a_reload_has_a_deadline(pair):
+def test_draining_standby_passes_over_a_draft_and_only_a_reload_has_a_deadline(pair):
     plain, idle, previous = kept(81), kept(), pair.active
     pair.move()
-    previous.write("haproxy.cfg", SITE)
-    assert not is_closed(idle.sock, 3)
     previous.write("haproxy.cfg", SITE + DENY)
-    until("the standby has the rule", lambda: get(80, host=previous.address)[0] == 403)
-    assert not is_closed(plain.sock, 1)
+    assert not is_closed(idle.sock, 3) and not is_closed(plain.sock, 1)
+    assert get(80, host=previous.address)[0] == 200
     pair.active.buoy("reload")
     assert is_closed(plain.sock)
 

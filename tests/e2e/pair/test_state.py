@@ -40,18 +40,13 @@ def status(node, name):
     return next(line.split(",")[17] for line in node.ask("show stat").splitlines() if line.startswith(name + ","))
 
 
-def test_passive_follows_files(start):
-    """No reload anywhere. The certificate is named only by another file."""
+def test_reload_on_the_passive_node_reaches_the_clients(start):
+    """The certificate is named only by another file."""
     pair, renewed = start(site()), certificate("second")
-    pair.active.ask("set server b/s1 weight 9")
     for name, text in (("site.pem", renewed), ("deny.list", "/new\n")):
-        before = pair.passive.balancer()
         pair.passive.write(name, text)
-        until(f"the passive balancer reads {name}", lambda: pair.passive.balancer() != before)
-    pair.settle()
-    pair.crash()
+    pair.passive.buoy("reload")
     assert is_served(renewed) and get(8080, "/new")[0] == 403 and get(8080, "/old")[0] == 200
-    assert pair.active.ask("get weight b/s1").startswith("9 ")
 
 
 def test_tables(start):

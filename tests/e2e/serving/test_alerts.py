@@ -68,12 +68,13 @@ def test_incidents_are_told_and_planned_work_is_not():
     first.shell(f"buoy probe add http://{ADDRESS}/")
     require(30, lambda: "passes on lb1 and lb2" in first.attempt("buoy status")[1], "the probe is reported")
     # The trial refuses the first file, and only the load shows the second one's fault.
-    for text, said in (PAGE.replace("200", "503"), "were not loaded"), (STALLED, "revision"):
+    for text, said in (PAGE.replace("200", "503"), "A reload was refused"), (STALLED, "A reload went back"):
+        before = first.file(HAPROXY_CFG).read_text()
         first.write(HAPROXY_CFG, text)
-        assert first.attempt("buoy apply", 90)[0]
-        message = receiver.next()
-        assert message["state"] == "Ok" and [line[:18] for line in message["incidents"]] == ["An apply went back"]
-        assert said in message["incidents"][0]
+        assert first.attempt("buoy reload", 90)[0]
+        first.write(HAPROXY_CFG, before)
+        incident, = receiver.next()["incidents"]
+        assert incident.startswith(said) and f"the probe http://{ADDRESS}/ fails" in incident
 
     second.shell("buoy alert mute 7d")
     second.shell("buoy alert mute 2h")

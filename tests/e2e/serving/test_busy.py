@@ -18,7 +18,7 @@ RULE = "  http-request del-header Forwarded\n"
 def apply(site, old, new):
     assert old in tutorial_file()
     site.nodes[0].write(HAPROXY_CFG, tutorial_file().replace(old, new))
-    return site.nodes[0].shell("buoy apply")
+    return site.nodes[0].shell("buoy apply --yes")
 
 
 def await_problem(site, words, seconds=40):

@@ -40,11 +40,10 @@ def test_word_of_a_parser_error_stays_on_the_terminal():
     for command in "buoy apply", "buoy reload":
         assert SECRET in active.attempt(AT_TERMINAL.format(command))[1]
 
-    # The passive node's balancer meets the line at its next start, and the status says so.
+    # A reload on the passive node meets the line, and the alert says so.
     active.write(HAPROXY_CFG, PAGE)
     passive.write(HAPROXY_CFG, f'{PAGE}  stats auth "admin:{SECRET}\n  http-request set-header X-Key a {SECRET}\n')
-    passive.shut_down()
-    passive.power_on()
+    assert passive.attempt("buoy reload")[0]
     messages = []
     while "haproxy.cfg:11]" not in json.dumps(messages):
         messages.append(receiver.next(90))
@@ -77,8 +76,10 @@ def test_query_of_a_probe_is_only_in_its_list():
 
     active.write(HAPROXY_CFG, PAGE.replace("200", "503"))
     code, output = active.attempt("buoy apply")
-    message = json.dumps(receiver.next())
-    assert code and f"the probe http://{ADDRESS}/ fails" in output and "An apply went back" in message, output
+    message = ""
+    while "An apply was refused" not in message:
+        message += json.dumps(receiver.next())
+    assert code and f"the probe http://{ADDRESS}/ fails" in output, output
     active.write(HAPROXY_CFG, PAGE.replace("200", "503"))
     output += active.attempt("buoy apply --force")[1]
     require(60, lambda: "fails" in active.attempt("buoy status")[1], "the probe fails", 0.5)
@@ -88,7 +89,6 @@ def test_query_of_a_probe_is_only_in_its_list():
 def test_candidate_that_crashes_makes_the_apply_ask():
     site = Site()
     active, _ = site.nodes
-    active.shell("crm configure property apply-confirm=true")
     site.await_page("former")
     active.write("/etc/haproxy/crash.lua", 'core.register_action("crash", {"http-req"}, '
                  'function() package.loadlib("libc.so.6", "abort")() end)\n')

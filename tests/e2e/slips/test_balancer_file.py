@@ -15,7 +15,8 @@ from lab.system import require
 def apply_edit(scene, old, new):
     active, _ = setups.web(scene)
     scene.edit(active, old, new)
-    scene.attempt(active, "buoy apply")
+    # The guards would stop these slips, and the status must also know what gets past them.
+    scene.attempt(active, "buoy apply" if scene.has_probes else "buoy apply --force")
 
 
 def mistype_the_port(scene):
@@ -138,5 +139,5 @@ def test_http2_clients_that_lose_their_backend_are_noticed():
 
         require(30, lambda: ":443 served" in status_after_request(), "the client is counted", 0.3)
         scene.edit(active, "default_backend servers", "")
-        active.shell("buoy apply")
+        active.shell("buoy apply --force")
         require(30, lambda: status_after_request().startswith("CRITICAL"), "the status is CRITICAL", 0.3)

@@ -7,7 +7,7 @@ from lab.manual.pages import site_file
 from lab.manual.site import FLOATING
 from lab.slips import setups
 from lab.slips.authority import DOMAIN, root
-from lab.slips.scene import Scene
+from lab.slips.scene import Scene, is_stopped
 from lab.stack import HAPROXY_CFG
 from lab.system import now, require, until
 
@@ -23,8 +23,9 @@ EDITS = {
 }
 
 
-def reload(rule):
-    return [f"sed -i 's/{old}/{new}/' {HAPROXY_CFG} && buoy reload" for old, new in ((RULE, rule), (rule, RULE))]
+def force(rule):
+    return [f"sed -i 's/{old}/{new}/' {HAPROXY_CFG} && buoy apply --force"
+            for old, new in ((RULE, rule), (rule, RULE))]
 
 
 def runtime(*commands):
@@ -54,7 +55,7 @@ COMMANDS = {
         "servers accept and hang": firewall("output", "tcp dport 8080 meta length gt 138 drop"),
     },
     "cluster": {
-        "reload that denies responses": reload("http-response deny"),
+        "forced change that denies responses": force("http-response deny"),
         "balancer stopped": ("crm resource stop haproxy", "crm resource start haproxy"),
         "floating IP mistyped": [f"crm resource param address set ip {ip}" for ip in (setups.SECOND, FLOATING)],
     },
@@ -73,8 +74,9 @@ def scene():
 def test_apply_that_breaks_the_tutorial_goes_back(scene):
     for name, edit in EDITS.items():
         scene.edit(scene.nodes[0], *edit)
-        code, output = scene.nodes[0].attempt("buoy apply")
-        assert code == 1 and "passes again" in output and scene.is_served_within(10), f"{name}: {output}"
+        code, output = scene.nodes[0].attempt("buoy apply --yes")
+        assert code == 1 and is_stopped(output) and scene.is_served_within(10), f"{name}: {output}"
+        scene.nodes[0].write(HAPROXY_CFG, SITE)
 
 
 @pytest.mark.parametrize("kind", COMMANDS)

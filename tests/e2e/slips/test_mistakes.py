@@ -44,12 +44,12 @@ def test_mistyped_rule_stops_the_upgrade_or_is_named(scene):
     require(60, lambda: says("CRITICAL") and says("rejects all traffic"), "the outage is named", 1)
     assert not scene.is_served_within(2)
     passive.write(HAPROXY_CFG, WEB)
-    passive.shell("buoy apply")
+    passive.shell("buoy apply --yes")
     assert scene.is_served_within(10)
 
 
 @pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
-def test_mistyped_rule_in_a_stored_copy_stops_the_upgrade(scene):
+def test_mistyped_rule_in_the_revision_stops_the_upgrade(scene):
     scene.layout = "linked"
     nodes = scene.add()
     scene.write("/usr/bin/buoy", release(RELEASES[-1]).read_bytes(), 0o755)
@@ -65,7 +65,7 @@ def test_mistyped_rule_in_a_stored_copy_stops_the_upgrade(scene):
     for node in nodes:
         node.shell(f"buoy balancer -c -f {HAPROXY_CFG}")
         status, text = node.attempt("buoy check --upgrade")
-        assert status == 1 and "stored copies" in text, text
+        assert status == 1 and "the current revision" in text, text
 
 
 def test_init_and_migrate_refuse_a_mistyped_rule(scene):

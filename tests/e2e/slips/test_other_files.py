@@ -1,4 +1,4 @@
-"""The site's server restarts while the standby has loaded a file with another server, and without the deny rule."""
+"""The site's server restarts while a disk has a file with another server, and without the deny rule."""
 import contextlib
 import time
 
@@ -20,12 +20,19 @@ def test_lost_servers_put_no_other_files_into_effect(case):
         active, passive = setups.web(scene, SERVED)
         for node in [passive] if case == "outdated-node" else scene.nodes:
             node.write(HAPROXY_CFG, OTHER)
-        await_status(active, "a failover would change the service")
+        await_status(active, "is not committed")
         scene.servers.rules("input", f"ip daddr {SERVERS[0]} tcp dport 8080 reject with tcp reset")
-        await_status(passive, r"(?s)\ACRITICAL.*does not move to a node with other files.*buoy diff.*buoy move")
+        await_status(passive, r"\ACRITICAL")
         time.sleep(10)
-        assert scene.statuses()[0].active == [active.name]
         assert scene.client.run("curl", "-sko/dev/null", "--noproxy", "*", "-w%{http_code}",
                                 f"{setups.URL}/private") == "403"
-        scene.attempt(passive, "buoy move")
-        assert scene.is_served_within(20)
+
+
+def test_edit_on_the_standby_keeps_no_address_on_a_node_without_servers():
+    with contextlib.closing(Scene()) as scene:
+        active, passive = setups.web(scene, SERVED)
+        passive.write(HAPROXY_CFG, SERVED + "# looked at this on Monday\n")
+        await_status(active, "is not committed")
+        active.rules("output", f"ip daddr {SERVERS[0]} tcp dport 8080 reject with tcp reset")
+        await_status(passive, f"served by {passive.name}", 60)
+        assert scene.is_served_within(10)

@@ -10,7 +10,7 @@ from lab.manual.pages import await_status
 from lab.manual.site import FLOATING, SERVERS
 from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, NEW_KEY, issue, root
-from lab.slips.scene import CA, Scene
+from lab.slips.scene import CA, Scene, is_stopped
 from lab.slips.setups import PEM, SECOND, WEB
 from lab.stack import HAPROXY_CFG, runtime
 from lab.system import LOGS, now, sh
@@ -62,9 +62,9 @@ def test_harmful_applies_go_back(scene, record_property):
         node = nodes[number % 2]
         before, began = node.file(path).read_text(), now()
         code, output = apply(node, text, path)
-        assert code == 1 and got in output and f"{SITE} passes again" in output, output
-        assert node.file(re.search(rf"{node.name} kept the replaced file as (\S+)", output)[1]).read_text() == text
-        assert [each.file(path).read_text() for each in nodes] == [before] * 2
+        assert code == 1 and got in output and is_stopped(output), output
+        assert [each.file(path).read_text() for each in nodes] == [text if each is node else before for each in nodes]
+        node.write(path, before, 0o600)
         assert scene.is_served_within(10)
         record_property("figures", f"{number}: {got}: clients failed for up to {scene.clients.outage(began):.1f} s")
     scene.await_ok()
@@ -73,11 +73,11 @@ def test_harmful_applies_go_back(scene, record_property):
 def test_apply_goes_back_although_no_disk_has_the_served_files(scene):
     active, passive = setups.web(scene)
     scene.write(HAPROXY_CFG, DENY)
-    assert "passes again" in refusal(passive, "buoy apply")
+    assert is_stopped(refusal(passive, "buoy apply"))
     passive.shut_down()
     active.write(HAPROXY_CFG, DENY)
-    assert "passes again" in refusal(active, "buoy apply")
-    assert active.file(HAPROXY_CFG).read_text() == WEB
+    assert is_stopped(refusal(active, "buoy apply"))
+    assert scene.is_served_within(10)
 
 
 def test_neither_a_session_nor_a_cached_intermediate_hides_a_fault(scene):
@@ -112,15 +112,17 @@ def test_forced_apply_stays_and_its_repair_is_not_hindered(scene):
     assert apply(active, DENY.replace("30s", "31s"))[0] == 0
     code, output = apply(active, WEB)
     assert code == 0 and output.splitlines()[-1].startswith("OK"), output
-    assert "buoy apply --undo --force" in refusal(active, "buoy apply --undo")
+    assert "--force" in refusal(active, "buoy apply --undo")
 
 
-def test_apply_without_a_probe_only_warns(scene):
+def test_apply_without_a_probe_keeps_the_backend(scene):
     scene.has_probes = False
     _, passive = setups.web(scene, LATE_CHECK)
     assert "buoy probe add" in passive.shell("buoy status")
     for text in WRONG_CHECK, WEB.replace(SERVER, ""), WEB.replace(SERVERS[0], "192.168.4.28"):
-        code, output = apply(passive, text)
+        code, output = apply(passive, text, options="--yes")
+        assert code == 1 and "backend servers had a server up" in output and scene.is_served_within(10), output
+        code, output = apply(passive, text, options="--force")
         assert code == 0 and re.search("WARNING: backend servers had a server up.*--undo", output), output
         assert "WARNING: backend" not in passive.shell("buoy apply --undo 2>&1")
         scene.await_ok()
@@ -129,7 +131,7 @@ def test_apply_without_a_probe_only_warns(scene):
 def test_backup_server_does_not_hide_a_broken_check(scene):
     text = WEB.replace(SERVER, SERVER + "  server sorry 127.0.0.1:81 backup\n") + "frontend sorry\n  bind :81\n"
     active, _ = setups.web(scene, text)
-    assert "passes again" in apply(active, text.replace("check", "check addr 192.168.4.28"))[1]
+    assert is_stopped(apply(active, text.replace("check", "check addr 192.168.4.28"))[1])
 
 
 def test_one_unlucky_request_does_not_end_the_protection(scene):
@@ -142,7 +144,7 @@ def test_one_unlucky_request_does_not_end_the_protection(scene):
 """
     assert apply(active, first_fails)[0] == 0
     assert not runtime(active, "experimental-mode on; set var proc.armed int(1)").strip()
-    assert "passes again" in apply(active, DENY)[1]
+    assert is_stopped(apply(active, DENY)[1])
 
 
 def test_way_back_waits_for_no_unrelated_check(scene):
@@ -151,7 +153,7 @@ def test_way_back_waits_for_no_unrelated_check(scene):
     silent = f"backend new\n  server silent {SERVERS[0]}:9 check inter 1m\n"
     for text in DENY, WRONG_CHECK:
         began = now()
-        assert "passes again" in apply(active, text + silent)[1]
+        assert is_stopped(apply(active, text + silent)[1])
         assert scene.clients.outage(began) < 6
 
 
@@ -159,9 +161,9 @@ def test_apply_goes_back_without_its_terminal(scene):
     active, passive = setups.web(scene)
     # The warning about this edit comes between the commit and the probes.
     scene.edit(passive, "30s", "31s")
-    active.write(HAPROXY_CFG, DENY)
+    active.write(HAPROXY_CFG, WEB.replace(":8080", ":8008"))
     assert active.attempt("buoy apply 2>/dev/full")[0]
-    assert active.file(HAPROXY_CFG).read_text() == WEB
+    assert passive.file(HAPROXY_CFG).read_text() == WEB and scene.is_served_within(10)
 
 
 def test_last_line_knows_the_new_certificate(scene):

@@ -14,7 +14,7 @@ def test_backend_without_servers_is_critical():
     with contextlib.closing(Scene()) as scene:
         active, _ = setups.web(scene)
         scene.edit(active, f"  server first {SERVERS[0]}:8080 check\n", "")
-        active.shell("buoy apply")
+        active.shell("buoy apply --force")
         require(30, lambda: all(s.code == 2 and "Backend servers has no server" in s.text for s in scene.statuses()),
                 "all nodes name the backend", 1)
         assert scene.statuses()[0].active == [active.name]
@@ -26,8 +26,9 @@ def test_apply_names_the_name_that_loses_its_certificate():
         active.write(PEM, issue(60), 0o600)
         assert "certificate" not in active.attempt("buoy apply")[1]
         active.write(PEM, issue(name="other.test"), 0o600)
-        code, output = active.attempt("buoy apply")
-        assert code == 0 and f"WARNING: {DOMAIN} loses its certificate" in output and "buoy apply --undo" in output
+        for command, status in ("buoy reload", 1), ("buoy apply --yes", 1), ("buoy apply --force", 0):
+            code, output = active.attempt(command)
+            assert code == status and f"{DOMAIN} loses its certificate" in output, output
 
 
 def test_scan_for_challenges_raises_no_alarm():

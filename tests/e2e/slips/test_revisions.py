@@ -1,4 +1,4 @@
-"""What has served can be brought back: after any kind of load, wherever the files lie, and whoever dies meanwhile."""
+"""What has served can be brought back: after any kind of commit, wherever the files lie, and whoever dies meanwhile."""
 import contextlib
 import functools
 import json
@@ -11,10 +11,10 @@ from lab.manual.pages import await_status
 from lab.manual.site import SERVERS
 from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, issue
-from lab.slips.scene import Scene
+from lab.slips.scene import Scene, is_stopped
 from lab.slips.setups import PEM, WEB
 from lab.stack import HAPROXY_CFG, RELEASES, release
-from lab.system import LOGS, each, now, require
+from lab.system import each, now, require
 
 DENY, WITHOUT_REVISIONS = WEB + "  http-request deny\n", "bc45cb08"
 # No trial shows that the probes of this file fail. That takes them 5 s, and its apply is open for that long.
@@ -57,22 +57,21 @@ def paste_advice(scene, node):
     return command
 
 
-def test_every_load_is_a_revision(scene):
+def test_every_commit_is_a_revision(scene):
     active, passive = setups.web(scene)
     passive.write(HAPROXY_CFG, changed(31))
     passive.shell("SUDO_USER=operator buoy apply")
     scene.write(HAPROXY_CFG, changed(32))
     active.shell("buoy reload")
     passive.write(HAPROXY_CFG, changed(33))
-    # A passive node needs a moment for the reload's files, which its own disk has lost.
-    time.sleep(7)
+    passive.shell("SUDO_USER=hook buoy reload")
     active.cut_power()
-    require(20, lambda: len(revisions(passive)) == 4, "the failover is recorded")
+    assert scene.is_served_within(20)
     assert [(r["number"], r["how"], r["node"], r["user"], r["changed"]) for r in revisions(passive)[1:]] == [
-        (2, "apply", active.name, "operator", [HAPROXY_CFG]), (3, "reload", active.name, None, [HAPROXY_CFG]),
-        (4, "failover", passive.name, None, [HAPROXY_CFG])]
+        (2, "apply", passive.name, "operator", [HAPROXY_CFG]), (3, "reload", active.name, "root", [HAPROXY_CFG]),
+        (4, "reload", passive.name, "hook", [HAPROXY_CFG])]
     assert revisions(passive)[1]["probes"] == "passed"
-    assert re.search(rf"^4 \(current\) .* failover .* {HAPROXY_CFG}$", passive.shell("buoy revisions"), re.MULTILINE)
+    assert re.search(rf"^4 \(current\) .* reload .* {HAPROXY_CFG}$", passive.shell("buoy revisions"), re.MULTILINE)
     assert "-  timeout client 33s" in refusal(passive, "buoy diff --revision 2")
     assert "expected one of: 1, 2, 3, 4" in refusal(passive, "buoy apply --revision 9")
     for options, seconds in ("--undo", 32), ("--undo", 33), ("--revision 1", 30):
@@ -90,10 +89,11 @@ def test_way_back_writes_nothing_outside(layout):
         active, passive = setups.web(scene)
         right = active.file(path).read_text()
         scene.write(path, wrong, 0o600)
-        output = refusal(active, "buoy apply")
-        assert "passes again" in output and "loads a stored copy" in output, output
-        assert scene.is_served_within(10) and all_have(scene, path, wrong)
-        await_status(passive, rf"\AWARNING: clients are served(?s:.*)stored copy on lb1 and lb2.*{path}")
+        assert is_stopped(refusal(active, "buoy apply"))
+        active.shell("buoy apply --force")
+        paste_advice(scene, passive)
+        assert all_have(scene, path, wrong)
+        await_status(passive, rf"\AWARNING: clients are served(?s:.*)has not committed the changes of {path}")
         assert active.shell("stat -c %a /var/lib/buoy/files").strip() == "700"
 
         active.cut_power()
@@ -101,21 +101,17 @@ def test_way_back_writes_nothing_outside(layout):
         scene.reboot(active, passive)
         assert scene.is_served_within(30)
 
-        # A reload loads the file itself again.
+        # A reload does not bring back what was undone.
         active, passive = scene.await_service()
-        await_status(active, "passes on lb1 and lb2")
-        active.shell("buoy reload")
-        paste_advice(scene, passive)
+        assert "is skipped" in refusal(active, "buoy reload")
         scene.write(path, right, 0o600)
-        passive.shell("buoy apply")
         scene.await_ok()
-        assert not any(node.shell("ls /var/lib/buoy/files/stored").strip() for node in scene.nodes)
 
 
 @pytest.mark.limit(900)
 @pytest.mark.parametrize("layout", ["", "outside", "linked"], ids=["inside", "outside", "linked"])
 def test_each_harmful_change_is_repaired(layout):
-    """A tool copies it to all nodes. An apply goes back, and after a reload the pasted advice repairs the site."""
+    """A tool copies it to all nodes. A reload is stopped, and after --force the pasted advice repairs the site."""
     edits = [(PEM, issue(name="other.test")), (HAPROXY_CFG, DENY), (PEM, issue(90 * DAY, -DAY)),
              (HAPROXY_CFG, WEB.replace(":443", ":433")), (HAPROXY_CFG, WEB.replace(":8080", ":8008"))]
     with contextlib.closing(Scene(has_probes=True, layout=layout)) as scene:
@@ -123,10 +119,9 @@ def test_each_harmful_change_is_repaired(layout):
         for path, wrong in edits:
             right = active.file(path).read_text()
             scene.write(path, wrong, 0o600)
-            assert "passes again" in refusal(passive, "buoy apply")
-            assert scene.is_served_within(10)
-            scene.write(path, wrong, 0o600)
-            each(lambda node: node.shell("buoy reload"), scene.nodes)
+            assert is_stopped(refusal(passive, "buoy reload"))
+            assert "is skipped" in refusal(active, "buoy reload") and scene.is_served_within(10)
+            passive.shell("buoy apply --force")
             paste_advice(scene, passive)
             scene.write(path, right, 0o600)
             active.shell("buoy apply")
@@ -146,9 +141,8 @@ def test_applies_on_all_nodes_at_once_give_one_result(scene):
         assert [code for code, _ in results] == [0, 0], results
         scene.write(HAPROXY_CFG, DENY)
         results = each(apply, nodes)
-        # A command that comes after the way back finds the good file on its disk.
-        assert all(("passes again" if code else "Nothing differs") in output for code, output in results), results
-        assert results[0][0] == 1 and all_have(scene, HAPROXY_CFG, good) and scene.is_served_within(10)
+        assert all(code == 1 and is_stopped(output) for code, output in results), results
+        assert scene.is_served_within(10)
 
 
 @pytest.mark.parametrize("victim", ["command", "passive", "active"])
@@ -162,7 +156,7 @@ def test_apply_goes_back_without_its_command_or_node(scene, victim):
         node.shell("kill -STOP $(cat /run/apply.pid)")
     else:
         node.cut_power()
-    require(40, lambda: all_have(scene, HAPROXY_CFG, WEB), "the file goes back")
+    require(40, lambda: other.file(HAPROXY_CFG).read_text() == WEB, "the file goes back")
     assert scene.is_served_within(20)
     other.write(HAPROXY_CFG, changed(31))
     other.shell("buoy apply")
@@ -172,36 +166,26 @@ def test_apply_goes_back_without_its_command_or_node(scene, victim):
     assert all_have(scene, HAPROXY_CFG, changed(31))
 
 
-def test_undo_takes_only_the_last_load_back(scene):
+def test_undo_takes_the_last_change_back_and_keeps_a_renewal(scene):
     active, passive = setups.web(scene)
-    renewed = issue(80 * DAY, 80 * DAY)
-    active.write(PEM, renewed, 0o600)
+    active.write(HAPROXY_CFG, changed(31))
     active.shell("buoy apply")
-    scene.write(HAPROXY_CFG, DENY)
-    each(lambda node: node.shell("buoy reload"), scene.nodes)
-    warning = "takes back only revision 3, which a reload on .* the last apply: buoy apply --revision 1"
-    assert re.search(warning, passive.shell("buoy apply --undo 2>&1"))
-    assert scene.is_served_within(10) and all_have(scene, PEM, renewed)
+    passive.write(PEM, renewed := issue(80 * DAY, 80 * DAY), 0o600)
+    passive.shell("buoy reload")
+    assert "takes revision 2 back, and keeps later" in passive.shell("buoy apply --undo")
+    assert all_have(scene, HAPROXY_CFG, WEB) and all_have(scene, PEM, renewed)
 
     active.write(HAPROXY_CFG, DENY)
-    assert "passes again" in refusal(active, "buoy apply")
-    assert "went back by itself" in refusal(passive, "buoy apply --undo")
-    assert all_have(scene, HAPROXY_CFG, WEB) and all_have(scene, PEM, renewed)
+    assert is_stopped(refusal(active, "buoy apply"))
+    assert "nothing to undo" in refusal(passive, "buoy apply --undo")
 
 
 def test_status_names_the_harmful_revision(scene):
     active, passive = setups.web(scene)
     active.write(HAPROXY_CFG, DENY)
-    active.shell("buoy reload")
-    await_status(passive, r"(?s)(?=.*Files differ).*began to fail with revision 2 \(reload on", 40)
-    assert "right files" not in passive.attempt("buoy status")[1]
-    assert "buoy apply --revision 1" in refusal(passive, "buoy apply")
-    assert paste_advice(scene, passive) == "buoy apply --revision 1"
-    scene.await_ok()
-
-    active.write(HAPROXY_CFG, DENY)
     active.shell("buoy apply --force")
-    paste_advice(scene, active)
+    await_status(passive, r"began to fail with revision 2 \(apply by", 40)
+    assert paste_advice(scene, passive) == "buoy apply --undo"
     scene.await_ok()
 
 
@@ -210,7 +194,7 @@ def test_vain_repair_is_no_way_back(scene):
     active, _ = setups.web(scene)
     for port in 8008, 8009:
         active.write(HAPROXY_CFG, WEB.replace(":8080", f":{port}"))
-        active.shell("buoy apply")
+        active.shell("buoy apply --force")
         await_status(active, "began to fail")
         time.sleep(17)
     assert paste_advice(scene, active) == "buoy apply --revision 1"
@@ -220,9 +204,8 @@ def test_reload_on_one_of_all_active_nodes_is_one_revision(scene):
     setups.web(scene)[0].shell(f"buoy scale out {setups.SECOND}")
     first, second = scene.await_ok()
     before = len(revisions(first))
-    first.write(HAPROXY_CFG, DENY)
+    first.write(HAPROXY_CFG, changed(31))
     first.shell("buoy reload")
-    require(10, lambda: "another node has reloaded" in (LOGS / f"{second.name}.log").read_text(), "the other follows")
     time.sleep(2)
     assert [r["node"] for r in revisions(second)[before:]] == [first.name]
     second.shell("buoy apply --undo")
@@ -249,18 +232,18 @@ def test_end_of_a_maintenance_page_stays(scene):
     scene.has_probes = False
     active, _ = setups.web(scene)
     active.write(HAPROXY_CFG, WEB + "  http-request return status 503\n")
-    active.shell(f"buoy apply && buoy probe add https://{DOMAIN}/ --insecure --status 503")
+    active.shell(f"buoy apply --yes && buoy probe add https://{DOMAIN}/ --insecure --status 503")
     active.write(HAPROXY_CFG, DENY)
     assert "until the probe is changed too" in refusal(active, "buoy apply")
     active.write(HAPROXY_CFG, WEB)
-    assert "WARNING: the probe" in active.shell("buoy apply 2>&1")
+    assert "WARNING: the probe" in active.shell("buoy apply --yes 2>&1")
     assert all_have(scene, HAPROXY_CFG, WEB)
 
     active.write(HAPROXY_CFG, WEB + "  http-request return status 503 if { path /closed }\n")
-    active.shell(f"buoy apply && buoy probe add https://{DOMAIN}/ --insecure")
+    active.shell(f"buoy apply --yes && buoy probe add https://{DOMAIN}/ --insecure")
     active.shell(f"buoy probe add https://{DOMAIN}/closed --insecure --status 503")
     active.write(HAPROXY_CFG, WEB)
-    assert "passes again" in refusal(active, "buoy apply")
+    assert is_stopped(refusal(active, "buoy apply"))
 
 
 def test_new_backend_without_a_server_is_not_ok(scene):
@@ -285,14 +268,12 @@ def test_console_and_report_list_revisions_without_keys(scene):
 def test_renewal_that_went_back_is_reported(scene):
     active, passive = setups.web(scene, pem=issue(80 * DAY, 40 * DAY))
     renewed = issue(80 * DAY, 79 * DAY)
-    active.write(HAPROXY_CFG, DENY)
+    active.write(HAPROXY_CFG, WEB.replace(":8080", ":8008"))
     active.write(PEM, renewed, 0o600)
-    assert "passes again" in refusal(active, "buoy apply")
-    active.write(HAPROXY_CFG, changed(31))
-    active.shell("buoy apply")
+    assert is_stopped(refusal(active, "buoy apply"))
     await_status(passive, rf"\AWARNING(?s:.*)The renewal of {PEM} is not in effect")
-    passive.write(PEM, renewed, 0o600)
-    passive.shell("buoy apply")
+    active.write(HAPROXY_CFG, changed(31))
+    active.shell("buoy reload")
     scene.await_ok()
 
 
@@ -350,19 +331,25 @@ def test_revisions_beside_the_last_release(scene):
     nodes[0].write(HAPROXY_CFG, changed(31))
     nodes[0].shell("buoy apply")
 
-    restart_with(nodes[1], current)
-    for active in nodes:
-        active.attempt(f"buoy move {active.name}")
-        assert scene.await_ok()[0] is active
-        for node in nodes:
-            node.write(HAPROXY_CFG, DENY)
-            assert "passes again" in refusal(node, "buoy apply")
-            node.write(HAPROXY_CFG, changed(32))
-            node.shell("buoy apply && buoy apply --undo")
-            assert all_have(scene, HAPROXY_CFG, changed(31))
-
+    # The upgrade begins with what is loaded, and follows what the other node loads meanwhile.
+    nodes[1].write(HAPROXY_CFG, DENY)
+    nodes[1].write("/usr/bin/buoy", current, 0o755)
+    nodes[1].shell("systemctl restart buoy")
+    await_status(nodes[1], f"{nodes[1].name} has not committed", 60)
+    for node in nodes:
+        node.attempt(f"buoy move {node.name}")
+        assert scene.await_service()[0] is node and scene.is_served_within(10)
+    for node in nodes:
+        node.write(HAPROXY_CFG, changed(32))
+        assert "finish the upgrade first" in refusal(node, "buoy apply")
+    assert "finish the upgrade first" in refusal(nodes[1], "buoy reload")
+    nodes[0].write(HAPROXY_CFG, changed(31))
+    nodes[1].write(HAPROXY_CFG, changed(31))
+    nodes[1].attempt(f"buoy move {nodes[0].name}")
     nodes[0].write(HAPROXY_CFG, changed(33))
-    nodes[0].shell("buoy apply")
+    nodes[0].shell("buoy reload")
+    require(30, lambda: all_have(scene, HAPROXY_CFG, changed(33)), "the upgraded node follows")
+
     restart_with(nodes[0], current)
     nodes[0].shell("buoy apply --undo")
     assert all_have(scene, HAPROXY_CFG, changed(31))

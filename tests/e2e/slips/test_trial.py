@@ -15,7 +15,7 @@ from lab.stack import HAPROXY_CFG, runtime, statistics
 from lab.system import LOGS, REPOSITORY, WORK, certificate, require, sh, until
 from lab.trial import CA, CONFIG, MAIN_PEM, SHOP, SHOP_PEM, WWW, Servers, TwoSites, Visit, fetch
 
-CONFIRM, RULES = "crm configure property apply-confirm=true", "  http-request track-sc0 src\n"
+RULES = "  http-request track-sc0 src\n"
 REFUSED, NAMED, WENT_BACK, MISSED = "refused", "named", "went back", "missed"
 
 
@@ -38,7 +38,7 @@ def rule(line):
 
 
 def slips():
-    """What becomes of each under apply-confirm, and a text that the apply must print."""
+    """What becomes of each in an apply, and a text that the apply must print."""
     return {
         "a backend loses its servers": (edit(r"  server web.*\n", ""), REFUSED, "find no server in backend web"),
         "a mistyped port": (edit(":808[01]", ":8008"), WENT_BACK, "got status 503"),
@@ -56,7 +56,7 @@ def slips():
         "a mistyped host": (edit("-i shop", "-i shpo"), NAMED, "get backend web in place of backend shop"),
         "a deny that is too wide": (edit("deny if { path_beg /admin", "deny if { path_beg /a"), NAMED,
                                     f"get 403 in place of backend api\n  {WWW}/api, by haproxy.cfg:19: http-request"),
-        "the second site loses its certificate": ({SHOP_PEM: ""}, NAMED, "a certificate that is for another name"),
+        "the second site loses its certificate": ({SHOP_PEM: ""}, REFUSED, "a certificate that is for another name"),
         "the second site has a mistyped port": (edit(":8083", ":8038"), WENT_BACK, "backend shop had a server up"),
         "a mistyped office network": (edit("10.7.0.200", "10.7.1.200"), NAMED, "get 403 in place of 401"),
         "the deny and the login are lost": (edit(r".*path_beg /admin.*\n", ""), NAMED, "backend web in place of 403"),
@@ -83,7 +83,7 @@ def slips():
         "a forgotten maintenance page": (edit("\nbackend shop\n", r"\g<0>  http-request return status 503\n"), NAMED,
                                          "get 503 in place of backend shop"),
         "POST is denied": (rule("http-request deny unless METH_GET"), NAMED, f"{SHOP}/cart, by"),
-        "the second site's certificate has expired": ({SHOP_PEM: issue(90 * DAY, -DAY, SHOP)}, NAMED, "has expired"),
+        "the second site's certificate has expired": ({SHOP_PEM: issue(90 * DAY, -DAY, SHOP)}, REFUSED, "has expired"),
         "a deny on a header": (rule("http-request deny if { req.hdr(authorization) -m found }"), MISSED, ""),
         "two backends swap their servers": (edit(":8082", ":x", ":8083", ":8082", ":x", ":8083"), MISSED, ""),
         "a response rule that denies": (edit("\nbackend shop\n", r"\g<0>  http-response deny\n"), MISSED, ""),
@@ -101,7 +101,6 @@ def verdict_of(code, output):
 @pytest.mark.limit(900)
 @pytest.mark.parametrize("part", range(3))
 def test_trial_of_slips(site, part):
-    site.active.shell(CONFIRM)
     wrong = []
     for name, (files, expected, text) in list(slips().items())[part::3]:
         site.put(site.files | files)
@@ -117,13 +116,27 @@ def test_trial_of_slips(site, part):
             wrong.append(f"{name}: {verdict}, {site.failed[:3]}\n{output}")
         if verdict == MISSED:
             site.active.shell("buoy apply --undo")
-        elif verdict == NAMED:
-            site.put(site.files)
+        site.put(site.files)
         assert all(node.file(HAPROXY_CFG).read_text() == CONFIG for node in site.nodes), name
         site.await_ok()
         sent = site.sent
         require(30, lambda: site.sent > sent + 40, "the sample has the requests of the repaired site")
     assert not wrong, "\n".join(wrong)
+
+
+@pytest.mark.limit(900)
+@pytest.mark.parametrize("part", range(3))
+def test_reload_stops_the_harm_that_an_apply_stops(site, part):
+    """What an apply only asks about passes, unless it turns most addresses away."""
+    harmful = [(name, files, expected) for name, (files, expected, _) in slips().items()
+               if expected in (REFUSED, WENT_BACK)]
+    for name, files, expected in harmful[part::3]:
+        site.put(site.files | files)
+        site.failed.clear()
+        code, output = site.active.attempt("buoy reload")
+        assert verdict_of(code, output) == expected and (expected == WENT_BACK or not site.failed), f"{name}: {output}"
+        site.put(site.files)
+        site.await_ok()
 
 
 def harmless_changes():
@@ -162,7 +175,6 @@ def harmless_changes():
 
 @pytest.mark.limit(600)
 def test_harmless_changes_ask_nothing(site):
-    site.active.shell(CONFIRM)
     for name, files in harmless_changes().items():
         for state in site.files | files, site.files:
             site.put(state)
@@ -170,7 +182,7 @@ def test_harmless_changes_ask_nothing(site):
             is_removal = state is site.files and name == "a new site"
             if is_removal:
                 assert code == 1 and "new.test loses its certificate" in output, output
-                output = site.active.shell("buoy apply --yes")
+                output = site.active.shell("buoy apply --force")
             assert is_removal or not code, f"{name}:\n{output}"
             assert re.search(r"^A trial of \d+ recent requests and 1 probe shows no difference", output, re.M), output
 
@@ -188,9 +200,8 @@ def test_a_change_is_shown_and_asked(site):
     in_ci = f"""buoy explain https://{WWW}/admin --files /etc/haproxy --json | grep '"status": 403'"""
     site.active.shell(in_ci)
     site.active.shell(f"cd /; setpriv --reuid=nobody --regid=nogroup --clear-groups {in_ci}")
-    site.active.shell(CONFIRM)
     at_terminal = "script -qec 'buoy apply' /dev/null"
-    for command, reply in ("buoy apply", "y\n"), ("buoy apply --force", ""), (at_terminal, "\n"):
+    for command, reply in ("buoy apply", "y\n"), (at_terminal, "\n"):
         code, output = site.passive.attempt(command, text=reply)
         assert code == 1 and "nothing was changed" in output, output
     assert "Apply this change? [y/N]" in output and not site.failed
@@ -200,12 +211,12 @@ def test_a_change_is_shown_and_asked(site):
     assert site.passive.shell(at_terminal, text="y\n").count("in place of backend api") == 1
     require(10, lambda: site.failed, "the change is live")
 
-    # Going back never asks, and without the setting an apply only tells.
+    # Neither going back nor a reload asks.
     site.passive.shell("buoy apply --undo")
     site.passive.write(HAPROXY_CFG, wide)
-    site.passive.shell("buoy apply --yes && buoy apply --revision 2 && crm configure property apply-confirm=false")
+    site.passive.shell("buoy apply --yes && buoy apply --revision 2")
     site.passive.write(HAPROXY_CFG, wide)
-    assert re.search(shown, site.passive.shell("buoy apply"), re.M)
+    assert re.search(shown, site.passive.shell("buoy reload"), re.M)
 
 
 def test_a_broken_probe_refuses_before_the_load(site):
@@ -213,14 +224,12 @@ def test_a_broken_probe_refuses_before_the_load(site):
     site.passive.write(HAPROXY_CFG, denied)
     assert "WARNING: with these files, the probe" in site.passive.shell("buoy apply --dry-run")
     code, output = site.passive.attempt("buoy apply")
-    assert code == 1 and verdict_of(code, output) == REFUSED and "copy the kept files back" in output, output
+    assert code == 1 and verdict_of(code, output) == REFUSED and "buoy apply --force" in output, output
     assert len(json.loads(site.active.shell("buoy revisions --json"))) == len(json.loads(revisions))
 
-    # The edit has left the disk, so no failover can serve it.
-    site.await_ok()
+    # The edit stays on the disk, and no failover serves it.
     site.active.shell("buoy move lb2")
-    assert not site.failed
-    site.passive.write(HAPROXY_CFG, denied)
+    assert not site.failed and site.passive.file(HAPROXY_CFG).read_text() == denied
     site.passive.shell("buoy apply --force")
     require(10, lambda: site.failed, "the forced change is live")
 
@@ -249,7 +258,7 @@ def test_what_a_candidate_cannot_know_refuses_nothing(site):
     def renew():
         pem = sh(f"openssl req -x509 {NEW_KEY} -subj /CN={WWW} -addext subjectAltName=DNS:{WWW} -keyout -")
         site.passive.write(MAIN_PEM, pem)
-        return site.passive.shell("buoy apply")
+        return site.passive.shell("buoy apply --force")
 
     site.put(site.files)
     site.active.shell(f"buoy probe remove https://{WWW}/")
@@ -379,7 +388,7 @@ def test_apply_with_fewer_capabilities(site, lacks):
     site.active.shell("systemctl stop buoy")
     site.active.shell(f"sed -i 's/exec /exec setpriv --bounding-set=-{lacks} /' /etc/lab/buoy; systemctl start buoy")
     site.await_ok()
-    site.active.shell(f"buoy move lb1 && {CONFIRM}")
+    site.active.shell("buoy move lb1")
     site.await_ok()
     site.put(site.files | rule("http-request deny"))
     code, output = site.active.attempt("buoy apply")

@@ -43,7 +43,8 @@ class Site:
         self._join(stack)
         self.nodes[0].write("/etc/haproxy/site.pem", certificate("www.example.com"), 0o600)
         self.nodes[0].write(HAPROXY_CFG, config or tutorial_file())
-        self.nodes[0].shell("buoy apply && buoy probe add https://www.example.com/ --insecure && buoy status --wait", 99)
+        self.nodes[0].shell("buoy apply --force && buoy probe add https://www.example.com/ --insecure")
+        self.nodes[0].shell("buoy status --wait", 99)
 
     def _wire(self, node: Machine) -> None:
         self.switch.plug(node, "eth0", f"192.168.4.1{node.number}/24")

@@ -45,9 +45,10 @@ def _with_other_servers(node: Machine) -> None:
 
 @fault
 def old_file(site: Site, node: Machine) -> None:
-    """The node has missed a deployment, and still runs a file with the former servers."""
+    """The node has missed a deployment, and has a file with the former servers. Buoy's reload would commit it."""
     _with_other_servers(node)
-    site.do(node, site.stack.reload)
+    if site.stack.reload != "buoy reload":
+        site.do(node, site.stack.reload)
 
 
 @fault

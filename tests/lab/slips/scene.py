@@ -23,6 +23,11 @@ NIC, CA = "enp0s3.41", "/etc/site-ca.pem"
 AS_READER = "setpriv --reuid=nobody --regid=nogroup --groups=buoy-read "
 
 
+def is_stopped(output: str) -> bool:
+    """Whether a commit says that it has not loaded harmful files, or has taken them back."""
+    return "the new files were not loaded" in output or "passes again" in output
+
+
 class Scene(Network):
     def __init__(self, has_probes: bool = False, layout: str = "") -> None:
         super().__init__()

@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Resolvers;
 
@@ -19,7 +20,9 @@ internal static class CliFirstChecks
     {
         var text = new StringBuilder("# name up pending down starting\n");
         List<(int Rank, ServerRuntime Server)> waiting = [];
-        foreach (var backend in context.Plane.Proxies.Where(static proxy => proxy.Config.HasBackend))
+        var unused = Unused([.. context.Plane.Proxies.Select(static proxy => proxy.Config)]);
+        var backends = context.Plane.Proxies.Where(p => p.Config.HasBackend && !unused.Contains(p.Config.Index));
+        foreach (var backend in backends)
         {
             var servers = backend.Servers.ToLookup(server => backend.Stopped ? false : IsUp(server));
 
@@ -40,6 +43,22 @@ internal static class CliFirstChecks
         }
 
         return new(text.ToString());
+    }
+
+    /// <summary>
+    /// The backends to which no frontend leads, such as the idle one of blue and green. One in TCP mode may have SPOE's
+    /// agents, and a name that a rule computes may be any.
+    /// </summary>
+    private static HashSet<int> Unused(List<ProxyConfig> proxies)
+    {
+        var frontends = proxies.FindAll(static proxy => proxy.HasFrontend);
+        if (frontends.SelectMany(static f => f.Rules?.Backends ?? []).Any(static rule => rule.Backend < 0))
+        {
+            return [];
+        }
+
+        var http = proxies.Where(static proxy => proxy.Mode == ProxyMode.Http).Select(static proxy => proxy.Index);
+        return [.. http.Except(frontends.SelectMany(FrontendChains.BackendsOf))];
     }
 
     private static bool AwaitsDns(ServerRuntime server) =>

@@ -95,10 +95,6 @@ internal sealed class FailbackReadiness(
         _assertions.That(!isAnyDelayed || !(IsAlone || isInStandby));
     }
 
-    /// <summary>Whether another member has a floating IP of this balancer.</summary>
-    public bool IsActive(string balancer, uint member) => ActiveNodes(
-        [.. node.Plans.Where(p => p.Value.Balancer == balancer).Select(static p => p.Key)]).Contains(member);
-
     private void ReadConfiguration()
     {
         var version = controller.Version with { NumUpdates = 0 };

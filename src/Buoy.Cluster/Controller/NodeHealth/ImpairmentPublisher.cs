@@ -45,7 +45,6 @@ internal sealed class ImpairmentPublisher
         _check = check;
         _assertions = new(() => $"the attributes of {controller.NodeName}", node.Counting(warn));
         node.Health.Changed += Publish;
-        node.Health.IsActive = (balancer, member) => Returns!.IsActive(balancer, member);
         node.Clock.After(PollMs, Poll);
     }
 

@@ -11,35 +11,53 @@ namespace Buoy.Features.Apply.Sharing;
 internal sealed class ClusterJournal
 {
     /// <summary>The kinds of entries. The kind is the first part of an entry's key.</summary>
-    public const string Applied = "applied", Result = "result", History = "history", Digests = "digests";
-    public const string Verdict = "verdict", Revisions = "revisions", Renewals = "renewals";
+    public const string Commit = "commit", Installed = "installed", Judged = "judged", Refused = "refused";
+
+    public const string Dismissed = "dismissed", Revisions = "revisions", Renewals = "renewals";
+    public const string History = "history", Digests = "digests";
+
+    /// <summary>Only earlier releases write these.</summary>
+    public const string Applied = "applied", Result = "result", Verdict = "verdict";
 
     private readonly ReplicaHub _hub;
     private readonly Journal _journal;
+    private readonly Func<DateTimeOffset> _now;
 
     /// <summary>Entries are read several times a second, and rarely change.</summary>
     private readonly Dictionary<string, (long Stamp, object? Value)> _parsed = [];
 
-    public ClusterJournal(ReplicaHub hub, FileWorker worker, string path, Action<string> warn)
+    /// <summary>A journal that is only in memory.</summary>
+    public ClusterJournal(ReplicaHub hub, Func<DateTimeOffset> now)
     {
         _hub = hub;
+        _now = now;
         _journal = hub[ReplicaHub.ClusterScope];
+        hub.Received += (_, frame) =>
+        {
+            if (frame is { Kind: FrameKind.Entry, Scope: ReplicaHub.ClusterScope })
+            {
+                Received?.Invoke(frame);
+                Changed?.Invoke(frame.Key.Split(Journal.Separator)[0]);
+            }
+        };
+    }
+
+    public ClusterJournal(ReplicaHub hub, FileWorker worker, string path, Action<string> warn)
+        : this(hub, static () => DateTimeOffset.UtcNow)
+    {
         if (Load(path, _journal) is { } problem)
         {
             warn(problem);
         }
 
-        hub.Received += (_, frame) =>
+        Frame[]? unsaved = null;
+        Received += frame =>
         {
-            if (frame is { Kind: FrameKind.Entry, Scope: ReplicaHub.ClusterScope })
+            // The entries of one commit follow each other closely, and share a write.
+            if (IsStored(frame) && Interlocked.Exchange(ref unsaved, [.. _journal.Entries.Where(IsStored)]) is null)
             {
-                if (IsStored(frame))
-                {
-                    Frame[] entries = [.. _journal.Entries.Where(IsStored)];
-                    worker.Run(() => Save(path, entries), static _ => { }, e => warn($"cannot write {path}: {e}"));
-                }
-
-                Changed?.Invoke(frame.Key.Split(Journal.Separator)[0]);
+                worker.Run(() => Save(path, Interlocked.Exchange(ref unsaved, null)!), static _ => { },
+                    error => warn($"cannot write {path}: {error}"));
             }
         };
     }
@@ -47,7 +65,18 @@ internal sealed class ClusterJournal
     /// <summary>Raised when an entry has changed, with the first part of its key.</summary>
     public event Action<string>? Changed;
 
+    private event Action<Frame>? Received;
+
+    public uint Self => _hub.Self;
+
     private static ReadOnlySpan<byte> Format => "buoy journal 1\n"u8;
+
+    /// <summary>Opens a daemon's file for another process. One that cannot be read counts as empty.</summary>
+    public static ClusterJournal ReadOnly(ReplicaHub hub, string path)
+    {
+        _ = Load(path, hub[ReplicaHub.ClusterScope]);
+        return new(hub, static () => DateTimeOffset.UtcNow);
+    }
 
     public Frame? Find(params ReadOnlySpan<string> key) => _journal[Journal.KeyOf(key)];
 
@@ -61,7 +90,7 @@ internal sealed class ClusterJournal
     public List<T> ReadAll<T>(JsonTypeInfo<T> type, params ReadOnlySpan<string> key)
         where T : class => [.. All(key).Select(entry => Parse(entry, type)).OfType<T>()];
 
-    public long NextStamp() => _journal.NextStamp(DateTimeOffset.UtcNow);
+    public long NextStamp() => _journal.NextStamp(_now());
 
     /// <returns>The entry's stamp.</returns>
     public long Put(byte[] body, params ReadOnlySpan<string> key)

@@ -1,46 +1,44 @@
 using System.Text;
 using Buoy.Agents;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
+using Buoy.Features.Apply.Trees;
 using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Sharing;
 
-/// <summary>Publishes the digests of this node's files, and compares them with those of the other nodes.</summary>
+/// <summary>Publishes the digests of what this node loads and its edits, and compares the nodes.</summary>
 internal sealed class FileComparison
 {
     /// <summary>Of one resource. More would only lengthen each <c>crm status</c>.</summary>
     private const int MaxDifferences = 50;
 
-    private const int MaxServed = 32;
-
     /// <summary>In the place of a node's id in a key of digests.</summary>
-    private const string UnloadedKey = "unloaded", VariablesKey = "variables", StoredKey = "stored";
+    private const string UnloadedKey = "unloaded", VariablesKey = "variables", DiskKey = "disk", RefusalKey = "refusal";
 
     private readonly BalancerContext _context;
     private readonly ClusterJournal _journal;
     private readonly FileWorker _worker;
-    private readonly FileTools _tools;
+    private readonly ApplyServices _services;
     private readonly Action<string> _warn;
     private readonly Dictionary<string, FileSurvey> _surveys = [];
     private readonly Dictionary<string, LocalFiles> _local = [];
     private readonly HashSet<string> _looking = [];
-    private readonly List<string> _served = [];
     private string? _warned;
 
-    public FileComparison(
-        BalancerContext context, ClusterJournal journal, FileWorker worker, FileTools tools, Action<string> warn)
+    public FileComparison(ApplyServices services)
     {
-        _context = context;
-        _journal = journal;
-        _worker = worker;
-        _tools = tools;
-        _warn = warn;
-        context.Hub.Changed += () => worker.Contain(Compare);
-        journal.Changed += kind =>
+        _services = services;
+        _context = services.Context;
+        _journal = services.Journal;
+        _worker = services.Worker;
+        _warn = services.Warn;
+        _context.Hub.Changed += () => _worker.Contain(Compare);
+        _journal.Changed += kind =>
         {
             if (kind == ClusterJournal.Digests)
             {
-                worker.Contain(Compare);
+                _worker.Contain(Compare);
             }
         };
     }
@@ -48,16 +46,17 @@ internal sealed class FileComparison
     /// <summary>By resource, of the nodes that are online.</summary>
     public IReadOnlyDictionary<string, Compared> Results { get; private set; } = new Dictionary<string, Compared>();
 
-    /// <inheritdoc cref="FileUse.Served"/>
-    public IReadOnlyList<string> Served => [.. _served];
+    /// <summary>Called with the edits of a resource after each look, also if they are the same.</summary>
+    public required Action<BalancerSetup, List<ChangedFile>> Looked { get; init; }
 
-    /// <summary>Null: the node's balancer runs the files on the node's disk, or there is none.</summary>
+    /// <summary>Describes the node's edits that are not committed. Null if it has none.</summary>
     public string? UnloadedOn(string name, uint node) => Published(name, UnloadedKey, node);
 
-    /// <summary>
-    /// Names the files in whose place the node's balancer loads stored copies. Null if there are none.
-    /// </summary>
-    public string? StoredCopiesOn(string name, uint node) => Published(name, StoredKey, node);
+    /// <inheritdoc cref="SharingProblem.Refusal"/>
+    public string? RefusalOn(string name, uint node) => Published(name, RefusalKey, node);
+
+    /// <summary>Null unless the node's worker hangs on a disk.</summary>
+    public string? StallOn(string name, uint node) => Published(name, DiskKey, node);
 
     /// <summary>The variables that both nodes' balancers have used, with different values.</summary>
     public IEnumerable<string> DifferingVariables(string name, uint node, uint other)
@@ -77,6 +76,7 @@ internal sealed class FileComparison
             Compare();
         }
 
+        Publish(setup.Name, DiskKey, _worker.IsStalled ? _worker.StallText : "");
         if (_context.Installations.IsUnderWay(setup.Resource) || !_looking.Add(setup.Resource))
         {
             return;
@@ -85,37 +85,26 @@ internal sealed class FileComparison
         if (!_surveys.TryGetValue(setup.Resource, out var survey)
             || !survey.Setup.Arguments.SequenceEqual(setup.Arguments))
         {
-            survey = _surveys[setup.Resource] = new FileSurvey(setup, _tools);
+            survey = _surveys[setup.Resource] = new FileSurvey(setup, _services.Tools);
         }
 
-        var process = _context.Processes.GetValueOrDefault(setup.Name);
-        _worker.Run(() => (Seen: survey.Look(), Loaded: survey.LoadedDigest(local)), result =>
+        var newBuilder = _services.Builder(setup);
+        _worker.Run(() => Look(survey, newBuilder()), digests =>
         {
-            var seen = result.Seen;
             _looking.Remove(setup.Resource);
-            process?.Digest = result.Loaded;
-            if (_context.RoleOf(setup.Resource) == BalancerRole.Started)
-            {
-                _served.Remove(result.Loaded);
-                _served.Add(result.Loaded);
-                _served.RemoveRange(0, Math.Max(0, _served.Count - MaxServed));
-            }
-
-            if (seen.Digests is { } digests)
+            if (digests is not null)
             {
                 _journal.Put(digests, ClusterJournal.Digests, setup.Name, $"{_context.Hub.Self}");
             }
 
             bool runs = _context.RoleOf(setup.Resource) != BalancerRole.None;
-            bool isUnloaded = runs && !survey.HasStoredCopies;
-            Publish(setup.Name, UnloadedKey, isUnloaded ? FileSurvey.Describe(survey.Unloaded) ?? "" : "");
-            Publish(setup.Name, StoredKey, survey.HasStoredCopies ? FileSurvey.Name(survey.Unloaded) ?? "" : "");
+            bool isKnown = runs || _services.Trees.Pointers[setup.Name] is not null;
+            Publish(setup.Name, UnloadedKey, isKnown ? FileSurvey.Describe(survey.Lasting) ?? "" : "");
+            var refusals = survey.Edits.Count == 0 ? [] : _services.LogOf(setup.Name).Refusals.Of(survey.Edits);
+            var refusal = refusals.Values.FirstOrDefault(static refusal => refusal.Kind != RefusalCause.NoConsent);
+            Publish(setup.Name, RefusalKey, refusal?.Reason ?? "");
             Publish(setup.Name, VariablesKey, runs ? survey.LoadedVariables : "");
-
-            if (seen.IsOutdated)
-            {
-                _context.Outdated(setup.Resource, survey.IsContentLoaded);
-            }
+            Looked(setup, survey.Edits);
         }, error =>
         {
             _looking.Remove(setup.Resource);
@@ -125,6 +114,21 @@ internal sealed class FileComparison
                 _warn($"cannot follow the files of {setup.Resource}: {_warned = error}");
             }
         });
+    }
+
+    /// <summary>Runs on the worker.</summary>
+    private byte[]? Look(FileSurvey survey, TreeBuilder builder)
+    {
+        string name = builder.Setup.Name;
+
+        // Somebody has removed the store, so the node must get the head again.
+        if (builder.Served is null && _services.Trees.Pointers[name] is { } pointer
+            && _services.Trees.Find(name, pointer.Tree) is null)
+        {
+            _services.DropTrees(name);
+        }
+
+        return survey.Look(builder, _services.NotesOf(name));
     }
 
     private string? Published(string name, string key, uint node) =>

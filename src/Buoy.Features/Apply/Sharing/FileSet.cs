@@ -25,6 +25,7 @@ internal sealed record FileItem(
     /// <summary>Its digest and mode, without its content.</summary>
     public static FileItem Of(string path)
     {
+        FileWorker.NoteProgress();
         var (item, bytes) = Stat(path);
         if (item.Kind != FileKind.File)
         {
@@ -79,9 +80,12 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
     public bool HasKeys => Items.Any(static i => i is { IsSecret: true, Content: not null });
 
     /// <summary>Reads the files. Throws <see cref="IOException"/>, at once if they exceed a limit.</summary>
-    public static FileSet Pack(IReadOnlyCollection<string> paths, bool withKeys)
+    public static FileSet Pack(IReadOnlyCollection<string> paths, bool withKeys) =>
+        Pack([.. paths.Select(FileItem.Stat)], static item => File.ReadAllBytes(item.Path), withKeys);
+
+    /// <summary>The same for contents that lie elsewhere. Modes, owners and links are those of the disk.</summary>
+    public static FileSet Pack(List<(FileItem Item, long Bytes)> stats, Func<FileItem, byte[]> read, bool withKeys)
     {
-        var stats = paths.Select(FileItem.Stat).ToList();
         var sizes = stats.Where(static s => s.Item.Kind == FileKind.File).Select(static s => (s.Item.Path, s.Bytes))
             .ToList();
         if (sizes.Count > MaxFiles || sizes.Sum(static s => s.Bytes) > MaxBytes)
@@ -93,7 +97,7 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
 
         var filled = sizes.Where(static s => s.Bytes > 0).Select(static s => s.Path).ToHashSet();
         var found = stats.ConvertAll(static s => s.Item);
-        var set = new FileSet(found) { Layout = PathFacts.Of(found) };
+        var set = new FileSet(found) { Layout = PathFacts.Of(found.Where(IsOnDisk)) };
         return set with { Items = found.ConvertAll(Filled) };
 
         FileItem Filled(FileItem item)
@@ -103,7 +107,7 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
                 return item;
             }
 
-            byte[] content = filled.Contains(item.Path) ? File.ReadAllBytes(item.Path) : [];
+            byte[] content = filled.Contains(item.Path) ? read(item) : [];
             bool isSecret = FileItem.HoldsKeys(content);
             return item with
             {
@@ -115,6 +119,38 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
             };
         }
     }
+
+    /// <summary>Returns these files, with some paths as another version has them or lacks them.</summary>
+    public FileSet With(FileSet other, IEnumerable<string> paths)
+    {
+        var taken = paths.ToHashSet();
+        var items = other.Items.Where(item => taken.Contains(item.Path))
+            .Concat(Items.Where(item => !taken.Contains(item.Path)))
+            .Concat(other.Items.Where(static item => item.Kind != FileKind.File))
+            .DistinctBy(static item => item.Path).OrderBy(static item => item.Path, StringComparer.Ordinal).ToList();
+        var present = items.Where(static item => item.Kind != FileKind.Absent).Select(static item => item.Path)
+            .ToHashSet();
+        var theirs = other.Layout ?? [];
+
+        // The facts of the directories above the files are needed too. Those of a dropped file would bring it back.
+        var facts = theirs.Where(path => taken.Contains(path.Key)).Concat(Layout ?? []).Concat(theirs)
+            .Where(path => present.Contains(path.Key) || !taken.Contains(path.Key)).DistinctBy(static path => path.Key);
+        var dropped = taken.Except(present).ToLookup(FilePaths.Parent, static path => Path.GetFileName(path));
+        var layout = facts.ToDictionary(static path => path.Key, path => path.Value.Entries is { } names
+            ? path.Value with { Entries = [.. names.Except(dropped[path.Key])] } : path.Value);
+        return new(items) { Layout = Layout is null && other.Layout is null ? null : layout };
+    }
+
+    /// <summary>Keys travel only over an encrypted ring.</summary>
+    public FileSet WithoutKeysUnless(bool isEncrypted) => isEncrypted ? this
+        : this with { Items = [.. Items.Select(static item => item.IsSecret ? item with { Content = null } : item)] };
+
+    /// <summary>Returns the digest of each file, by its path.</summary>
+    public Dictionary<string, string> Digests() =>
+        Files.DistinctBy(static item => item.Path).ToDictionary(static item => item.Path, static item => item.Digest);
+
+    private static bool IsOnDisk(FileItem item) =>
+        item.Kind == FileKind.Absent || FileItem.Stat(item.Path).Item.Kind == item.Kind;
 
     /// <summary>The directories that keep other users from a file on the node that packed it.</summary>
     public IEnumerable<FilePermissions> ClosedAbove(string path) => Layout?.GetValueOrDefault(path) is not { } facts
@@ -151,20 +187,6 @@ internal sealed record FileSet(IReadOnlyList<FileItem> Items)
         static FileItem Checked(FileItem item) =>
             item.Path.StartsWith('/') && !item.Path.Contains('\0') && Path.GetFullPath(item.Path) == item.Path
                 ? item : throw new IOException($"the path is '{item.Path}', expected an absolute one without '..'");
-    }
-
-    /// <summary>On the node that packed it: when each file, and each directory with such files, last changed.</summary>
-    public Dictionary<string, long> ChangeTimes() => Items.Select(static i => i.Path)
-        .SelectMany(static path => (string[])[path, FilePaths.Parent(path)]).Distinct().Where(Path.Exists)
-        .ToDictionary(static path => path, FilePaths.ChangedAt);
-
-    /// <summary>Two nodes pack the same files as different versions if their layouts differ.</summary>
-    public bool HasSameFiles(FileSet other)
-    {
-        return Files(this).SequenceEqual(Files(other));
-
-        static IEnumerable<(string, string, UnixFileMode)> Files(FileSet set) =>
-            set.Items.Where(static i => i.Kind == FileKind.File).Select(static i => (i.Path, i.Digest, i.Mode));
     }
 
     /// <summary>The same for the same paths and contents, on any node.</summary>

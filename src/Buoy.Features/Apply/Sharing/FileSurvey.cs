@@ -1,73 +1,55 @@
 using Buoy.Agents;
+using Buoy.Features.Apply.Commits;
+using Buoy.Features.Apply.Trees;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>
-/// Follows the files that one resource's configuration names. It asks the file system once a second: that also sees
-/// a link's new target and a file on another machine's disk. For <see cref="FileWorker"/>'s thread.
+/// Follows the edits on this node's disk. It asks the file system once a second: that also sees a link's new target and
+/// a file on another machine's disk. For <see cref="FileWorker"/>'s thread.
 /// </summary>
 internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
 {
     /// <summary>A balancer that starts lists its files sooner than a check would.</summary>
     private const int FirstCheckMs = 2000;
 
-    /// <summary>The pause after a check, in times its duration: files may change all the time.</summary>
+    /// <summary>The pause after a comparison, in times its duration: files may change all the time.</summary>
     private const int RestFactor = 4;
 
-    /// <summary>Time for a passive balancer to follow its files, and for the reload after an edit.</summary>
+    /// <summary>Time for the reload after an edit.</summary>
     private const int LastingMs = 1500;
 
-    private List<string> _unloaded = [];
-    private long _unloadedSince;
-    private FileList? _present, _loaded, _loadedList;
+    private readonly long _firstCheckAt = EventLoop.Now + FirstCheckMs;
+    private List<string> _uncommitted = [];
+    private long _uncommittedSince, _notBefore;
+    private FileList? _loaded, _loadedList;
     private FilePoll? _poll;
-    private (FileList? Present, FileList? Loaded) _reported;
-    private long _notBefore = EventLoop.Now + FirstCheckMs;
-    private bool _isValid;
-    private (FileList? Of, LocalFiles? Without, string Text) _digest;
+    private string? _tree;
 
     public BalancerSetup Setup => setup;
 
-    /// <summary>The files that have changed since the newest balancer loaded them, if that has lasted.</summary>
-    public IReadOnlyList<string> Unloaded => EventLoop.Now - _unloadedSince >= LastingMs ? _unloaded : [];
+    /// <summary>How the disk differed from the served tree at the last look.</summary>
+    public List<ChangedFile> Edits { get; private set; } = [];
 
-    /// <summary>No file has another content than the newest balancer has loaded. After a look.</summary>
-    public bool IsContentLoaded => _unloaded.Count == 0;
-
-    /// <summary>What follows a node's name in a report of those; null: there are none.</summary>
-    public static string? Describe(IReadOnlyList<string> unloaded) =>
-        Name(unloaded) is { } files ? $"has not loaded the changes of {files}" : null;
-
-    /// <summary>Names the first of some files, and counts the others. Returns null if there are none.</summary>
-    public static string? Name(IReadOnlyList<string> files) => files switch
-    {
-        [] => null,
-        [var only] => only,
-        _ => $"{files[0]} and {files.Count - 1} more",
-    };
-
-    /// <summary>The balancer loads stored copies, so its list does not describe the disk. After a look.</summary>
-    public bool HasStoredCopies { get; private set; }
-
-    /// <summary>Of the shared files that the newest balancer has loaded. Empty: unknown. After a look.</summary>
-    public string LoadedDigest(LocalFiles local)
-    {
-        if (_digest.Of != _loaded || _digest.Without != local)
-        {
-            _digest = (_loaded, local, $"{_loaded?.Digest(path => !local.Contains(path)):x}");
-        }
-
-        return _digest.Text;
-    }
+    /// <summary>The edits that are not committed, if that has lasted.</summary>
+    public IReadOnlyList<string> Lasting => EventLoop.Now - _uncommittedSince >= LastingMs ? _uncommitted : [];
 
     /// <summary>Lines NAME=DIGEST of the variables that the newest balancer has used. After a look.</summary>
     public string LoadedVariables =>
         string.Join('\n', _loaded?.Variables.Select(static v => $"{v.Key}={v.Value}") ?? []);
 
-    /// <returns>A <see cref="FileSet"/> of digests if files have changed, and whether they are not loaded.</returns>
-    public (byte[]? Digests, bool IsOutdated) Look()
+    /// <summary>What follows a node's name in a report of its edits; null: there are none.</summary>
+    public static string? Describe(IReadOnlyList<string> edits) =>
+        edits.Count == 0 ? null : $"has not committed the changes of {ApplyTexts.Name(edits)}";
+
+    /// <summary>A file that a commit could not write here is no edit.</summary>
+    public static List<string> Uncommitted(List<ChangedFile> edits, DiskNotes notes) =>
+        [.. edits.Where(edit => notes.Of(edit.Path, edit.Digest) != DiskNoteKind.Outdated).Select(static e => e.Path)];
+
+    /// <returns>A <see cref="FileSet"/> with the digests of what a start would load, if those have changed.</returns>
+    public byte[]? Look(TreeBuilder builder, DiskNotes notes)
     {
         if (_loadedList?.IsCurrent != true)
         {
@@ -76,58 +58,58 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
             _loaded = FileList.Read(setup.LoadedList);
         }
 
-        FileSet? changed = null;
-        bool hasNewProcess = _reported.Loaded != _loaded;
-        if (hasNewProcess || HasStoredCopies)
+        bool hasNewTree = builder.Served?.Name != _tree;
+        long began = EventLoop.Now;
+        bool isDue = hasNewTree || (began >= _notBefore && _poll?.HasChanged() != false);
+        if (!isDue || (builder.Served is null && began < _firstCheckAt))
         {
-            HasStoredCopies = setup.HasStoredCopies;
+            return null;
         }
 
-        if (_present is null || _poll!.HasChanged(readsAll: hasNewProcess))
+        _tree = builder.Served?.Name;
+        var digests =
+            builder.Served is { } served ? LookBeside(served.Files, builder, notes, hasNewTree) : LookAtDisk();
+        _notBefore = EventLoop.Now + (RestFactor * (EventLoop.Now - began));
+        return digests?.ToBytes();
+    }
+
+    private FileSet? LookBeside(FileTree served, TreeBuilder builder, DiskNotes notes, bool hasNewTree)
+    {
+        var entries = served.Entries.Where(static entry => entry.Value.Kind != TreeKind.Live).ToList();
+        var watched = new FileList();
+        entries.ForEach(entry => watched.Add(entry.Key, "/dev/null"));
+        _poll = new FilePoll(watched, setup.Configuration);
+        Edits = DiskEdits.Find(builder);
+
+        // The same content is an edit when it comes back later.
+        var noted = Edits.Where(edit => notes.Of(edit.Path, edit.Digest) is not null).Select(static edit => edit.Path);
+        notes.Paths.Except(noted).ToList().ForEach(notes.Remove);
+        notes.Save();
+        NoteUncommitted(Uncommitted(Edits, notes), hasNewTree);
+        var files = from entry in entries
+                    where entry.Value.Kind == TreeKind.File
+                    select new FileItem(entry.Key, FileKind.File, entry.Value.Source);
+        return hasNewTree ? new FileSet([.. files]) : null;
+    }
+
+    /// <summary>Before its first start a balancer loads the disk.</summary>
+    private FileSet LookAtDisk()
+    {
+        var (present, _) = tools.Check(setup);
+        _poll = new FilePoll(present, setup.Configuration);
+        Edits = [];
+        NoteUncommitted(_loaded is null ? [] : present.ChangedSince(_loaded), isNew: false);
+        return new FileSet([.. present.Paths.Select(FileItem.Of).Where(static item => item.Kind == FileKind.File)]);
+    }
+
+    private void NoteUncommitted(List<string> paths, bool isNew)
+    {
+        bool goesOn = paths.Intersect(_uncommitted).Any();
+        if (!goesOn || (isNew && Lasting.Count == 0))
         {
-            if (hasNewProcess && !HasStoredCopies && _loaded?.IsCurrent == true
-                && _loaded.Paths.Contains(Path.TrimEndingDirectorySeparator(setup.Arguments[1])))
-            {
-                // The first list may be that of a process with other arguments or variables.
-                if (_present is not null)
-                {
-                    tools.NoteValid(setup, _loaded);
-                }
-
-                _present = _loaded;
-                _isValid = true;
-            }
-            else if (EventLoop.Now is var began && began >= _notBefore)
-            {
-                _notBefore = began + FirstCheckMs;
-                (_present, string? problem) = tools.Check(setup);
-                _isValid = problem is null;
-                _notBefore = EventLoop.Now + (RestFactor * (EventLoop.Now - began));
-            }
-            else
-            {
-                return default;
-            }
-
-            _poll = new FilePoll(_present, FileInstaller.ConfigurationOf(setup));
-            changed = new FileSet([.. _present.Paths.Select(FileItem.Of).Where(static i => i.Kind == FileKind.File)]);
+            _uncommittedSince = EventLoop.Now;
         }
 
-        bool isNews = _reported != (_present, _loaded);
-        if (isNews)
-        {
-            if (_unloaded.Count == 0 || _reported.Loaded != _loaded)
-            {
-                _unloadedSince = EventLoop.Now;
-            }
-
-            _unloaded = _loaded is null ? [] : _present.ChangedSince(_loaded);
-        }
-
-        _reported = (_present, _loaded);
-
-        // A process with stored copies never matches the disk, so only a new edit is a reason to start another.
-        bool mayBeOutdated = HasStoredCopies ? changed is not null : isNews;
-        return (changed?.ToBytes(), mayBeOutdated && _isValid && _loaded is not null && !_present.IsSame(_loaded));
+        _uncommitted = paths;
     }
 }

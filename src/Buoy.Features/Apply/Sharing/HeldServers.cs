@@ -47,18 +47,12 @@ internal sealed class HeldServers
         _keeper.Follow(lines, setups.Exists(_services.IsStarted), setups.Exists(s => AwaitsVerdict(s.Name)));
     }
 
-    private bool AwaitsVerdict(string balancer)
-    {
-        long applied = _services.AppliedStamp(balancer);
-        return _services.Applied(balancer) is not null && !_services.Journal
-            .ReadAll(SharingJson.Default.ApplyVerdict, ClusterJournal.Verdict, balancer)
-            .Exists(verdict => verdict.Applied == applied);
-    }
+    private bool AwaitsVerdict(string balancer) => _services.LogOf(balancer).AwaitsVerdict;
 
     private void OnReceived(Frame frame)
     {
         bool isVerdict = frame.Scope == ReplicaHub.ClusterScope
-            && frame.Key.StartsWith(Journal.KeyOf(ClusterJournal.Verdict), StringComparison.Ordinal);
+            && frame.Key.StartsWith(Journal.KeyOf(ClusterJournal.Judged), StringComparison.Ordinal);
         bool hasWork = _keeper.Note(frame) || isVerdict;
         if (!hasWork || _isDue)
         {

@@ -18,12 +18,12 @@ public sealed class JoinFiles(string state)
         var plan = new FilePlan(set, [directory]);
         var items = differing.ToLookup(i => i is not { Kind: FileKind.File, Content: null }
             && (plan.Obstacle(i.Path) is null || !Path.Exists(i.Path)));
-        var installer = new FileInstaller(set with { Items = [.. items[true]] }, null,
+        var installer = new FileInstaller(set with { Items = [.. items[true]] },
             [directory, .. items[true].Select(static i => i.Path)], LocalFiles.None, _store, new FileTools(state))
         {
             Log = log,
         };
-        _ = installer.KeepEdits(null);
+        _ = installer.KeepEdits(static _ => false);
         _ = installer.Install();
         foreach (var left in items[false])
         {

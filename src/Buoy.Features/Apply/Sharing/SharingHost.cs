@@ -1,14 +1,17 @@
 using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
+using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Logging;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
+using Buoy.Features.Apply.Trees;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Replication;
+using Buoy.Service;
 
 namespace Buoy.Features.Apply.Sharing;
 
@@ -19,6 +22,7 @@ namespace Buoy.Features.Apply.Sharing;
 internal sealed class SharingHost : IDaemonPart, IDisposable
 {
     private const int PollMs = 1000, PruneMs = 60_000;
+    public const string IsOffText = "sharing is off after a fault: see buoy status";
 
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
@@ -34,10 +38,10 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     private readonly FileComparison _comparison;
     private readonly ApplyServices _services;
     private readonly FileSteps _steps;
-    private readonly FileRollout _rollout;
+    private readonly FileConflicts _conflicts;
     private readonly StoreKeeper _keeper;
     private readonly HeldServers _held;
-    private readonly HashSet<string> _dropped = [];
+    private readonly Dictionary<string, RuntimeRecorder> _recorders = [];
     private readonly FailureOnsets _failures = new();
     private readonly Dictionary<string, ApplyHost> _applies = [];
     private IReadOnlyList<ViewMember> _members = [];
@@ -55,10 +59,11 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _context = balancers;
         _hub = _context.Hub;
         string directory = daemon.StateDirectory;
-        _context.StoredCopies = new StoredCopies(Path.Combine(directory, "files", "stored"));
-        _worker = new FileWorker(_loop);
+        _worker = new FileWorker(_loop)
+        {
+            StallText = $"the disk with {directory} or with the balancer's files does not respond",
+        };
         var store = new FileStore(Path.Combine(directory, "files"));
-        var tools = new FileTools(daemon.RunDirectory);
         _journal = new ClusterJournal(_hub, _worker, Path.Combine(directory, "journal"), text =>
         {
             Warn(text);
@@ -68,33 +73,35 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         {
             Serve = (command, request, respond) => _steps!.Serve(command, request, respond),
         };
-        _comparison = new FileComparison(_context, _journal, _worker, tools, Warn);
         _services = new ApplyServices(_loop, _context, _journal, _worker, store, exchange)
         {
+            Trees = new TreeStore(_context.Served!, store, daemon.RunDirectory),
+            Tools = new FileTools(daemon.RunDirectory),
             NameOf = _nameOf,
             LocalFilesOf = LocalFilesOf,
+            Writable = () => [.. Setups.SelectMany(FileInstaller.DirectoriesOf).Union(writable)],
             Warn = Warn,
+            LogWrite = text => _worker.Post(() => Log.Installed(daemon.Logger, text)),
             Prune = () => _keeper!.Prune(),
             IsRingEncrypted = () => _engine.IsEncrypted,
+            StartsFromDisk = ControlPaths.IsPod,
         };
-        _keeper = new StoreKeeper(_services, name => HostOf(name).Revisions);
+        _comparison =
+            new FileComparison(_services) { Looked = (setup, edits) => RecorderOf(setup).Observe(setup, edits) };
+        _keeper = new StoreKeeper(_services, HostOf);
         _held = new HeldServers(_services, () => Setups);
-        _rollout = new FileRollout(_services, daemon.Executor)
-        {
-            Open = (request, setup) => _steps!.Open(request, setup),
-            HostOf = HostOf,
-            LacksAddress = setup => _steps!.AddressCheck(setup),
-        };
-        _steps = new FileSteps(_services, _rollout, tools, _comparison, daemon, trial, writable)
+        _conflicts =
+            new FileConflicts(_services, () => Setups.Select(s => (s.Name, _services.LogOf(s.Name).Facts([]))));
+        _steps = new FileSteps(_services, daemon, trial)
         {
             Setups = () => Setups,
-            HostOf = HostOf,
             Probes = () => ClientEvidence().Probes,
         };
+        OpenStore();
         _history = new SharedHistory(_journal, _engine.LocalNodeId);
         _journal.Changed += kind => _worker.Contain(() => OnJournalChanged(kind));
         _hub.Changed += PostTicks;
-        _context.Loaded = _ => _worker.Contain(() => Setups.ForEach(s => HostOf(s.Name).Revisions.Observe(s)));
+        _context.Loaded = _ => _worker.Contain(() => Setups.ForEach(s => HostOf(s.Name).Observe(s)));
         Poll();
         PruneRegularly();
         daemon.LacksFiles = IsApplyPending;
@@ -109,7 +116,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     /// <summary>The agent remembers a resource that has been deleted.</summary>
     private List<BalancerSetup> Setups => [.. _context.Setups.DistinctBy(static s => s.Name).Where(s =>
         _controller.Cib.Element("configuration")?.Element("resources")?.Descendants("primitive")
-            .Any(p => (string?)p.Attribute("id") == s.Name) == true)];
+            .Any(p => (string?)p.Attribute("id") == s.Name) == true).Select(WithPresentFiles)];
 
     private IEnumerable<uint> Nodes => _services.Online;
 
@@ -127,13 +134,95 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _services.Exchange.OnView();
     }
 
-    /// <summary>The last apply was meant for this node too, and has no result here yet.</summary>
-    private bool IsApplyPending(string balancer) => !IsOff
-        && _rollout.HasMissed(balancer, _hub.Self) && _rollout.ResultOf(balancer, _hub.Self) is null;
+    /// <summary>Serves a reload of one resource. It calls back with null if there is nothing to commit.</summary>
+    public void Commit(string resource, string? user, bool mayBeSkipped, Action<ReloadResult?> done)
+    {
+        const int Ok = 0, Failed = 1;
+        var setup = Setups.Find(s => s.Name == BalancerContext.NameOf(resource));
+        if (setup is null || _services.Trees.Pointers[setup.Name] is null)
+        {
+            done(null);
+            return;
+        }
+
+        if (IsOff)
+        {
+            done(new(resource, Failed, IsOffText, ""));
+            return;
+        }
+
+        _held.Follow();
+        HostOf(setup.Name).Run(new() { IsReload = true, User = user }, (output, end) =>
+        {
+            if (end.IsIdle && (end.Error is null || mayBeSkipped))
+            {
+                done(null);
+                return;
+            }
+
+            if (end.Error is { } error)
+            {
+                string reason = BalancerMessages.WithoutQuotedWords(error.Split('\n')[0]);
+                Warn($"a reload of {setup.Name} is refused: {reason}");
+            }
+
+            var lines = output.ToLookup(static line => line.IsWarning, static line => line.Text);
+            string warnings = string.Join('\n', lines[true]);
+            var result = new ReloadResult(resource, end.Error is null ? Ok : Failed, end.Error ?? "", warnings);
+            done(result with { Output = string.Concat(lines[false]) });
+        });
+    }
+
+    /// <summary>A passive node runs no operation that would tell it of another conffile.</summary>
+    private BalancerSetup WithPresentFiles(BalancerSetup setup)
+    {
+        if (_services.IsStarted(setup) || _services.LogOf(setup.Name).Head?.Configuration is not { } key)
+        {
+            return setup;
+        }
+
+        return key == setup.ConfigurationKey ? setup : setup.Loading(key);
+    }
+
+    /// <summary>This node has no result on the head yet.</summary>
+    private bool IsApplyPending(string balancer) =>
+        !IsOff && _services.LogOf(balancer) is { Head: not null } log && log.ResultOf(_hub.Self) is null;
+
+    /// <summary>Runs before the first balancer starts. It reads the disk only after an upgrade or a damage.</summary>
+    private void OpenStore()
+    {
+        var resources = new CibResources(_controller.Cib);
+        foreach (string name in _keeper.Stored().Union(_services.Trees.Pointers.Stored()))
+        {
+            try
+            {
+                var earlier = new EarlierStore(_services, _services.LogOf(name), name);
+                earlier.ImportApply();
+                if (_services.StartsFromDisk)
+                {
+                    _services.DropTrees(name);
+                }
+                else if (resources.Find(name) is { IsBalancer: true } balancer)
+                {
+                    string[] arguments = BalancerSetup.ArgumentsOf(ServiceModel.FilesOf(balancer)[0], null);
+                    var setup = new BalancerSetup(name, [], arguments, "");
+                    earlier.Prepare(setup, LocalFilesOf(setup));
+                }
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+            {
+                Warn($"cannot open the stored revision of {name}: {e.Message}");
+            }
+        }
+    }
+
+    private RuntimeRecorder RecorderOf(BalancerSetup setup) => _recorders.GetValueOrDefault(setup.Name)
+        ?? (_recorders[setup.Name] = new(_services, HostOf(setup.Name), _daemon.RunDirectory));
 
     public void OnTurn() => _loop.Contain(FaultReport.History, () => _history.Note(_controller.LastFailover, IsOldest));
 
-    public MembershipReport Report(MembershipReport report) => report with { Sharing = Report() };
+    public MembershipReport Report(MembershipReport report) =>
+        report with { Sharing = Report(), Conflicts = [.. report.Conflicts ?? [], .. _conflicts.Reports] };
 
     public FactsReport Report(FactsReport facts) => facts with { Failovers = Failovers ?? facts.Failovers };
 
@@ -147,6 +236,10 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             case ControlCommand.HoldServers when request.Body is [_, ..] servers
                 && request.Arguments.GetValueOrDefault("state") is { } state && state is "ready" or "drain" or "maint":
                 _held.Hold(servers.Split('\n'), state, () => Reply(new(ControlStatus.Ok)));
+                return true;
+            case ControlCommand.ShowConflict or ControlCommand.DismissConflict
+                when _conflicts.Serve(request) is { } own:
+                Reply(own);
                 return true;
             default:
                 return Handle(request, Reply);
@@ -166,32 +259,22 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
 
         // The report that first shows a failure must also name its revision.
         NoteFailures();
-        List<string> writable = compared.Exists(static c => c.Files?.Differences.Count > 0) ? _steps.Writable() : [];
         return new SharingReport(
             [.. Nodes.Where(n => compared.All(c => c.Files?.Nodes.Contains(n) == true)).Select(_nameOf)],
             compared.Sum(static c => c.Files?.Files ?? 0),
-            [.. compared.SelectMany(c => c.Files?.Report(c.Name, _nameOf) ?? []).Select(d => d with
-            {
-                IsOutside = !writable.Exists(w =>
-                    (Path.GetFullPath(d.File) + '/').StartsWith(w.TrimEnd('/') + '/', StringComparison.Ordinal)),
-            })],
-            [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))])
+            [.. compared.Where(c => IsSettled(c.Name)).SelectMany(c => c.Files?.Report(c.Name, _nameOf) ?? [])],
+            [.. compared.SelectMany(c => Problems(c.Name))])
         {
             HeldServers = _held.States,
-            Revisions = compared.ConvertAll(c => RevisionsOf(c.Name)),
+            Revisions = compared.ConvertAll(c => HostOf(c.Name).Report),
         };
     }
 
     /// <summary>False: it is no request about files.</summary>
     private bool Handle(ControlRequest r, Action<ControlResponse> reply)
     {
-        if (r.Command == ControlCommand.ReloadResource)
-        {
-            _worker.Contain(_held.Follow);
-        }
-
-        if (r.Command is not (FileCommand.Pack or FileCommand.Compare or FileCommand.Stage or FileCommand.Copy
-            or FileCommand.Apply or FileCommand.Explain))
+        if (r.Command is not (FileCommand.Pack or FileCommand.Compare or FileCommand.Copy or FileCommand.Apply
+            or FileCommand.Explain))
         {
             return false;
         }
@@ -262,7 +345,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     {
         if (IsOff)
         {
-            return "sharing is off after a fault: see buoy status";
+            return IsOffText;
         }
 
         if (request.File is null && Setups.Count(s => s.Name == (request.Resource ?? s.Name)) != 1)
@@ -286,19 +369,14 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             return known;
         }
 
-        _applies[name] = new ApplyHost(_services, _rollout, name)
+        _applies[name] = new ApplyHost(_services, name, _daemon.Executor)
         {
             Cluster = Cluster,
             IsOtherOpen = () => Setups.Exists(other => other.Name != name && HostOf(other.Name).IsOpen),
+            Setup = () => Setups.Find(setup => setup.Name == name),
             Failures = _failures,
             Trial = _trial,
-            RunStep = (command, request, done) =>
-            {
-                if (RunStep(command, request, done) is { } refusal)
-                {
-                    done([new FileResponse(Self, refusal)]);
-                }
-            },
+            Steps = _steps,
         };
         return _applies[name];
     }
@@ -307,33 +385,22 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         [.. _members.Select(static m => m.NodeId)],
         CibBoolean.IsTrue((string?)_controller.Cib.Attribute("have-quorum")));
 
-    private RevisionReport RevisionsOf(string name) => new(name, HostOf(name).Revisions.List.All)
-    {
-        Suspicion = HostOf(name).Suspicion,
-        LostRenewals = HostOf(name).LostRenewals,
-        RefusedAt = HostOf(name).RefusedAt,
-        StoredCopies =
-        [
-            .. from node in Nodes
-               let files = _comparison.StoredCopiesOn(name, node)
-               where files is not null
-               select new StoredCopyReport(_nameOf(node), files),
-        ],
-    };
+    /// <summary>During a commit the nodes switch one after the other, which is no difference to report.</summary>
+    private bool IsSettled(string name) => !_services.LogOf(name).AwaitsVerdict;
 
     private void OnJournalChanged(string kind)
     {
-        if (kind == ClusterJournal.Applied)
+        if (kind == ClusterJournal.Commit)
         {
-            Setups.ForEach(_rollout.Follow);
+            _worker.Post(() => Setups.ForEach(s => HostOf(s.Name).Rollout.Follow(s)));
         }
-        else if (kind == ClusterJournal.Result)
+        else if (kind == ClusterJournal.Installed)
         {
             // The status at the end of an apply must not show the files from before it.
             Setups.ForEach(s => _comparison.Look(s, LocalFilesOf(s)));
         }
 
-        if (kind is ClusterJournal.Applied or ClusterJournal.Result or ClusterJournal.Verdict)
+        if (kind is ClusterJournal.Commit or ClusterJournal.Installed or ClusterJournal.Judged)
         {
             PostTicks();
         }
@@ -369,7 +436,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         return $"the resource is {found}, expected one of: {string.Join(", ", Setups.Select(static s => s.Name))}";
     }
 
-    private IEnumerable<SharingProblem> Problems(string name, bool filesDiffer)
+    private IEnumerable<SharingProblem> Problems(string name)
     {
         string[] own = [.. new CibResources(_controller.Cib).Find(name)?.Meta("local-variables")?.Split(' ', ',') ?? [],
             "HOSTNAME", "HAPROXY_LOCALPEER"];
@@ -382,13 +449,20 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
                     $"differs from another node in ${string.Join(", $", names)}");
             }
 
-            if (_rollout.ProblemOf(name, node, filesDiffer) is { } problem)
+            if (_comparison.StallOn(name, node) is { } stall)
+            {
+                yield return new SharingProblem(name, _nameOf(node), "disk", $"takes no commit, because {stall}");
+            }
+            else if (HostOf(name).Rollout.ProblemOf(node) is { } problem)
             {
                 yield return new SharingProblem(name, _nameOf(node), "apply", problem);
             }
             else if (_comparison.UnloadedOn(name, node) is { } unloaded)
             {
-                yield return new SharingProblem(name, _nameOf(node), "unloaded", unloaded);
+                yield return new SharingProblem(name, _nameOf(node), "unloaded", unloaded)
+                {
+                    Refusal = _comparison.RefusalOn(name, node),
+                };
             }
         }
 
@@ -421,12 +495,10 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _held.Follow();
         NoteFailures();
         var setups = Setups;
-        DropCopiesOfDeleted(setups.ConvertAll(static s => s.Name));
         _keeper.Observe(_controller.Cib, setups, Cluster());
         foreach (var setup in setups)
         {
             _comparison.Look(setup, LocalFilesOf(setup));
-            _rollout.Follow(setup);
             Tune(setup);
             HostOf(setup.Name).Observe(setup);
         }
@@ -451,31 +523,5 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     {
         _loop.ScheduleAligned(PruneMs, () => _worker.Contain(PruneRegularly));
         _keeper.Prune();
-    }
-
-    /// <summary>A new resource of the same name must load its own files.</summary>
-    private void DropCopiesOfDeleted(List<string> present)
-    {
-        _dropped.ExceptWith(present);
-        var absent = _applies.Keys.Except(present).Except(_dropped).ToList();
-
-        // Without quorum the deletion may still lose against the other partition's configuration.
-        if (absent.Count == 0 || _members.Count == 0 || !Cluster().HasQuorum)
-        {
-            return;
-        }
-
-        var resources = new CibResources(_controller.Cib);
-        foreach (string name in absent.Where(name => resources.Find(name) is null))
-        {
-            _dropped.Add(name);
-            _worker.Run(() => _context.StoredCopies!.Drop(name), problem =>
-            {
-                if (problem is not null)
-                {
-                    Warn(problem);
-                }
-            }, Warn);
-        }
     }
 }

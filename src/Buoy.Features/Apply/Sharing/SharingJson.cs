@@ -2,12 +2,18 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
+using Buoy.Features.Apply.Trees;
 using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Sharing;
 
 /// <summary>JSON of the entries in the cluster's journal, and of a version's layout.</summary>
-[JsonSerializable(typeof(AppliedFiles))]
+[JsonSerializable(typeof(Commit))]
+[JsonSerializable(typeof(EarlierApply))]
+[JsonSerializable(typeof(StoredRefusals))]
+[JsonSerializable(typeof(List<string>))]
+[JsonSerializable(typeof(Dictionary<string, DiskNote>))]
 [JsonSerializable(typeof(InstallResult))]
 [JsonSerializable(typeof(ApplyVerdict))]
 [JsonSerializable(typeof(StoredRevisions))]

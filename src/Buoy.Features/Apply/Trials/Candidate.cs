@@ -29,7 +29,7 @@ internal sealed class Candidate : IDisposable
     private ChildExit? _end;
     private volatile string? _problem;
 
-    /// <param name="tree">Its files stand in for those on the disk.</param>
+    /// <param name="tree">The index of the files that stand in for those on the disk.</param>
     public Candidate(IReadOnlyList<string> arguments, string? tree)
     {
         _thread = Threads.Start("candidate", () => Serve(arguments, tree));
@@ -168,7 +168,7 @@ internal sealed class Candidate : IDisposable
     {
         if (_problem is { } problem)
         {
-            throw new IOException(problem);
+            throw _process is null ? new IOException(problem) : new CandidateFailureException(problem);
         }
 
         if (!_process!.WaitForEnd(0))
@@ -181,6 +181,6 @@ internal sealed class Candidate : IDisposable
         _end ??= _process.TryReap();
         var lines = Threads.OutputOfChild(_end?.Code ?? 0, errors).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         string message = $"a candidate has failed: {string.Join("; ", lines.Take(3).DefaultIfEmpty("it died"))}";
-        throw _end is { Signalled: true } ? new TrialCrashException(message) : new IOException(message);
+        throw _end is { Signalled: true } ? new TrialCrashException(message) : new CandidateFailureException(message);
     }
 }

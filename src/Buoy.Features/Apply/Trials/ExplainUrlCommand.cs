@@ -6,6 +6,7 @@ using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Linux.Files;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Features.Apply.Trials;
@@ -147,12 +148,11 @@ internal sealed class ExplainUrlCommand
         var tree = Directory.CreateTempSubdirectory("buoy-explain-");
         try
         {
-            string link = tree.FullName + Path.GetDirectoryName(BuiltInAgents.BalancerFile);
-            Directory.CreateDirectory(Path.GetDirectoryName(link)!);
-            Directory.CreateSymbolicLink(link, Path.GetDirectoryName(file)!);
+            string index = Path.Combine(tree.FullName, "index");
+            File.WriteAllBytes(index, InPlaceOfUsualFiles(Path.GetDirectoryName(file)!).ToBytes(index));
             var job = new CandidateJob(["-C", Path.GetDirectoryName(file)!, "-f", file])
             {
-                Tree = tree.FullName,
+                Tree = index,
                 Url = request,
             };
             return TrialProcess.Run(job, BalancerSetup.Variables);
@@ -161,5 +161,18 @@ internal sealed class ExplainUrlCommand
         {
             tree.Delete(recursive: true);
         }
+    }
+
+    private static FileTree InPlaceOfUsualFiles(string directory)
+    {
+        const int MaxDepth = 8;
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = true, MaxRecursionDepth = MaxDepth, AttributesToSkip = 0,
+        };
+        string usual = Path.GetDirectoryName(BuiltInAgents.BalancerFile)!;
+        return new(Directory.EnumerateFiles(directory, "*", options).ToDictionary(
+            file => Path.Combine(usual, Path.GetRelativePath(directory, file)),
+            static file => new TreeEntry(TreeKind.File, file)));
     }
 }

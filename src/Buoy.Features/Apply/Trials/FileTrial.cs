@@ -19,6 +19,8 @@ internal static class FileTrial
     /// <summary>After so many requests to a listener have timed out, its others are left out.</summary>
     private const int MaxSlowRequests = 2;
 
+    private const int MaxBanned = 2;
+
     private static readonly ReplayResult NotAsked = new(ReplayEnd.Unknown);
 
     public static CandidateReport Run(CandidateJob job)
@@ -47,6 +49,7 @@ internal static class FileTrial
                           let difference = DifferenceIn(first, planned)!
                           where !IsContradicted(difference, first[planned].Before, second[planned])
                           group planned by difference;
+        var (servedAddresses, turnedAway) = Reach(next, first, [.. differences.SelectMany(static same => same)]);
         var counted = decided.Union(differing).ToList();
         var slow = plan.Where(planned => first[planned].After.End == ReplayEnd.Unknown).Select(static p => p.Probe);
         return new()
@@ -56,10 +59,42 @@ internal static class FileTrial
             Undecided = plan.Except(counted).Sum(static planned => planned.Count),
             Probes = counted.Select(static planned => planned.Probe).OfType<string>().Distinct().Count(),
             IsSampleOff = isOff,
+            ServedAddresses = servedAddresses,
+            AddressesTurnedAway = turnedAway,
             Differences = [.. differences.Select(static same => Describe(same.Key, same))],
             BrokenProbes = BrokenProbes(served, next, probes.Where(origin => !slow.Contains(origin.Probe.Url))),
         };
     }
+
+    /// <summary>
+    /// Counts the addresses that were served, and those of them whose requests would mostly be refused. A flood can
+    /// fill the sample, so one or two addresses do not count if a stranger still gets what they got.
+    /// </summary>
+    private static (int Served, int TurnedAway) Reach(
+        Candidate next, Dictionary<PlannedRequest, (ReplayResult Before, ReplayResult After)> results,
+        HashSet<PlannedRequest> differing)
+    {
+        bool IsRefused(PlannedRequest planned) =>
+            differing.Contains(planned) && ResultComparison.TurnsAway(DifferenceIn(results, planned));
+        var clients = results.Keys.Where(planned => planned.Probe is null && results[planned].Before.IsServed)
+            .GroupBy(static planned => planned.Request.Client).ToList();
+        var refused = clients.FindAll(client => 2 * client.Where(IsRefused).Sum(static p => p.Request.Weight)
+            > client.Sum(static p => p.Request.Weight));
+        if (refused.Count is 0 or > MaxBanned)
+        {
+            return (clients.Count, refused.Count);
+        }
+
+        var asked = refused.ConvertAll(client => client.First(IsRefused));
+        var ofStranger = asked.ConvertAll(
+            static p => p with { Request = p.Request with { Client = StrangerLike(p.Request.Client) } });
+        var responses = next.Run(client => Replay(client, ofStranger)).GetAwaiter().GetResult();
+        return (clients.Count, asked.Zip(responses)
+            .Count(pair => ResultComparison.TurnsAway(ResultComparison.Of(results[pair.First].Before, pair.Second))));
+    }
+
+    private static IPAddress StrangerLike(IPAddress client) =>
+        client.AddressFamily == UrlTrial.Stranger.AddressFamily ? UrlTrial.Stranger : UrlTrial.Stranger6;
 
     private static bool IsContradicted(
         Difference difference, ReplayResult before, (ReplayResult Before, ReplayResult After) again)

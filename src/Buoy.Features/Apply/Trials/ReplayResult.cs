@@ -51,5 +51,7 @@ internal sealed record ReplayResult(ReplayEnd End)
     /// <summary>The path that the server would get. Null if it gets no HTTP request.</summary>
     public string? Path => Request?[0].Split(' ', 2)[^1].Split('?')[0];
 
+    public bool IsServed => End == ReplayEnd.Forwarded || (End == ReplayEnd.Responded && Status < 400);
+
     public ActedRule? LastRule(RuleEffect effect) => Rules.LastOrDefault(rule => rule.Effect == effect);
 }

@@ -28,6 +28,9 @@ internal static class ResultComparison
         return new(kind, effect, (CauseOf(kind, before, after) + string.Concat(caveats)).Trim());
     }
 
+    public static bool TurnsAway(Difference? difference) =>
+        difference?.Kind is DifferenceKind.Handshake or DifferenceKind.LostPort or DifferenceKind.Denial;
+
     public static bool AreKnown(ReplayResult before, ReplayResult after) =>
         before.End != ReplayEnd.Unknown && after.End != ReplayEnd.Unknown;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Trials;
+using Buoy.Linux.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Buoy.Features.Apply.Trials;
@@ -10,10 +11,11 @@ namespace Buoy.Features.Apply.Trials;
 internal sealed record ActedRule(string File, int Line, string Text, RuleEffect Effect);
 
 /// <summary>Reads a candidate's trace, and the lines of its files that the trace names.</summary>
-/// <param name="tree">Its files stand in for those on the disk.</param>
+/// <param name="tree">The index of the files that stand in for those on the disk.</param>
 internal sealed class TraceReader(SafeFileHandle trace, string? tree)
 {
     private readonly Dictionary<string, string[]> _files = [];
+    private readonly FileTree _tree = tree is null ? FileTree.Empty : FileTree.Read(tree);
     private long _offset;
 
     /// <summary>Returns the events since the last call.</summary>
@@ -26,11 +28,7 @@ internal sealed class TraceReader(SafeFileHandle trace, string? tree)
     }
 
     /// <summary>Returns where the candidate's version of a file lies.</summary>
-    public string PathOf(string file)
-    {
-        string staged = tree + Path.GetFullPath(file);
-        return File.Exists(staged) ? staged : file;
-    }
+    public string PathOf(string file) => _tree.SourceOf(Path.GetFullPath(file)) ?? file;
 
     public ActedRule RuleOf(TraceEvent rule)
     {

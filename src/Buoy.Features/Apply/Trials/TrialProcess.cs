@@ -40,7 +40,11 @@ internal static class TrialProcess
         }
         catch (Exception e) when (e is IOException or LinuxException or UnauthorizedAccessException)
         {
-            report = new(PrintableText.Of(e.Message)) { HasCrashed = IsCrash(e) };
+            report = new(PrintableText.Of(e.Message))
+            {
+                HasCrashed = IsCrash(e),
+                HasFailed = e is CandidateFailureException,
+            };
         }
 
         JsonSerializer.Serialize(Console.OpenStandardOutput(), report, CandidateJson.Default.CandidateReport);

@@ -14,7 +14,7 @@ internal static class UrlTrial
     private const int RequestMs = 10_000;
 
     /// <summary>These addresses are reserved for documentation, so no allow list should have them.</summary>
-    private static readonly IPAddress Stranger = IPAddress.Parse("203.0.113.99"),
+    internal static readonly IPAddress Stranger = IPAddress.Parse("203.0.113.99"),
         Stranger6 = IPAddress.Parse("2001:db8:ffff::99");
 
     public static CandidateReport Run(CandidateJob job)

@@ -14,7 +14,7 @@ PROTECTED = "servers see the floating IP if they are Kubernetes API servers, or 
 UNPROTECTED = "in a new cluster, other TCP connections end with their node"
 SHUTDOWN_REACHES = "shutdown-sessions also reaches a protected connection from before a reload"
 ESCAPES_BY_AGE = "shutdown-sessions ends a connection whose counterpart escapes only by being older than a reload"
-RELOADS = ("reload", "apply")
+RELOADS = ("reload", "apply", "reboots")
 ENDS_A_NODE = ("crash", "reboot_active", "reboot_passive", "reboots")
 
 

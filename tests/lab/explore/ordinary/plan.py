@@ -3,7 +3,7 @@ import random
 from dataclasses import dataclass, field
 
 SITES = ("web", "example", "web", "database")
-# How a change reaches the balancers. "reboots" only writes the file, and "both" is the file and the socket.
+# How a change reaches the balancers. "reboots" follow a reload, and "both" is the file and the socket.
 BY_FILE, BY_SOCKET = ("reload", "apply", "reboots"), ("socket", "both")
 WAYS = {"rule": (*BY_FILE, "apply"), "server": BY_FILE + BY_SOCKET, "maintenance": ("socket",),
         "map": BY_FILE + BY_SOCKET, "certificate": BY_FILE + BY_SOCKET}
@@ -87,8 +87,10 @@ class Intent:
         if way in BY_SOCKET:
             self.commands[subject] = new
             self.doubtful.discard(subject)
-        elif way != "reboots":
-            self.commands.clear()
+        else:
+            # A server stays out until its line changes, which an earlier edit of the file may do now.
+            stays_out = subject != "server" and self.commands.get("maintenance")
+            self.commands = {"maintenance": 1} if stays_out else {}
 
     def commanded(self) -> dict[str, set[str]]:
         """What clients may get, for each aspect that a runtime command has set."""

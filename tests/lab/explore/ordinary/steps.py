@@ -1,6 +1,5 @@
 """An operator's steps on a pair. Each waits for events, and never for what the clients are then asked about."""
 import contextlib
-import re
 import select
 import socket
 import time
@@ -14,11 +13,11 @@ from ..install import install
 from ..site import Site
 from ..situation import Situation
 from . import files
-from .plan import BY_SOCKET, Intent, Plan
+from .plan import BY_FILE, Intent, Plan
 from .servers import Servers
 
 LIMIT = 60
-# Seconds in which a balancer follows a reload, or a passive one its files.
+# Seconds in which a balancer follows a reload.
 FOLLOWING = 6
 
 
@@ -136,30 +135,17 @@ class Operator:
 
     def _change(self, subject: str, way: str) -> None:
         self.intent.change(subject, way)
-        if way == "both":
-            # An edit that no balancer has loaded cannot be told from none, once it is taken back (docs/pair.md).
-            self._await_standby()
-        if way in ("reload", "apply"):
+        if way in BY_FILE:
             self.written.clear()
             self._load(files.PATHS[subject], applies=way == "apply" and not self.is_rival)
-            return
-        if way != "socket":
-            self.written.add(subject)
-            self._write(files.PATHS[subject])
-        earlier = set(self.passive.processes()) if way == "both" else set()
-        if way in BY_SOCKET:
+        else:
+            if way == "both":
+                self.written.add(subject)
+                self._write(files.PATHS[subject])
             self._command(*files.commands(self.name, subject, self.intent.value(subject)))
-        if way == "both" and not self.is_rival:
-            # A soft stop proves nothing: the previous step may have caused it, with the previous files.
-            until(FOLLOWING, lambda: self._standby_pids() - earlier, 0.05)
         if way == "reboots":
             self.reboot_passive()
             self.reboot_active()
-
-    def _standby_pids(self) -> set[int]:
-        with contextlib.suppress(OSError):
-            return set(map(int, re.findall(r"(?m)^Pid: (\d+)", runtime(self.passive, "show info"))))
-        return set()
 
     def _write(self, *paths: str, only_active: bool = False) -> None:
         for node in [self.active] if only_active else self.site.nodes:
@@ -176,7 +162,7 @@ class Operator:
         with self._idle_client(self.active) as here, self._idle_client(self.passive) as there:
             self._write(path, only_active=applies)
             for node in self.site.nodes if self.is_rival else [self.active]:
-                node.shell("buoy apply" if applies else self.stack.reload)
+                node.shell("buoy apply --yes" if applies else self.stack.reload)
             # A balancer that never stops is a finding, which the clients will show.
             for idle, seconds in (here, FOLLOWING), (there, FOLLOWING):
                 select.select([idle], [], [], seconds)

@@ -11,5 +11,5 @@ argument_specs:
         type: path
         required: true
       buoy_apply_options:
-        description: Options of buoy apply, such as --yes in a cluster with apply-confirm.
+        description: Options of buoy apply, such as --yes for a change that clients would notice.
         type: str

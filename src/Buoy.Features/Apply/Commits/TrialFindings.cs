@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Features.Apply;
+namespace Buoy.Features.Apply.Commits;
 
 /// <summary>Joins what the active nodes' candidates have found in a stage. It is pure.</summary>
 internal sealed class TrialFindings(List<FileResponse> staged)
@@ -16,7 +16,28 @@ internal sealed class TrialFindings(List<FileResponse> staged)
 
     public bool HasDifferences => Differences.Any();
 
-    public bool HasCrashed => staged.Exists(static r => r.Trial is { HasCrashed: true });
+    /// <summary>A candidate has crashed or given up. A machine that can run none has no such failure.</summary>
+    public bool HasFailed => staged.Exists(static r => r.Trial is { HasCrashed: true } or { HasFailed: true });
+
+    /// <summary>What an operator would be asked about, and would hardly agree to.</summary>
+    public IEnumerable<string> HarmWithoutConsent
+    {
+        get
+        {
+            if (staged.Find(static r => r.Trial is { HasCrashed: true }) is { } crashed)
+            {
+                yield return $"a balancer with the new files has crashed in the trial on {crashed.Node}";
+            }
+
+            int served = _reports.Sum(static r => r.ServedAddresses);
+            int turnedAway = _reports.Sum(static r => r.AddressesTurnedAway);
+            if (2 * turnedAway > served)
+            {
+                yield return $"the new files would turn away {turnedAway} of the {served} addresses that were served "
+                    + "recently";
+            }
+        }
+    }
 
     public IEnumerable<BrokenProbe> BrokenProbes =>
         _reports.SelectMany(static r => r.BrokenProbes ?? []).DistinctBy(static broken => (broken.Node, broken.Probe));

@@ -1,6 +1,6 @@
 using Buoy.Control;
 
-namespace Buoy.Features.Apply;
+namespace Buoy.Features.Apply.Commits;
 
 /// <summary>
 /// The revisions of one resource, the oldest first. Each node publishes its own copy, and the list is their merge, so
@@ -8,7 +8,11 @@ namespace Buoy.Features.Apply;
 /// </summary>
 internal sealed class RevisionList
 {
+    /// <summary>So many changes of the configuration are kept, and as many of lists and certificates.</summary>
     public const int MaxCount = 20;
+
+    /// <summary>A job that rewrites the same files again and again replaces its own revisions.</summary>
+    private const int MaxOfSameFiles = 3;
 
     /// <summary>Of the files that the revisions have changed. The last good revision is kept on top of that.</summary>
     public const long MaxBytes = 256L << 20;
@@ -27,44 +31,15 @@ internal sealed class RevisionList
 
     public Revision? Current => _all.LastOrDefault();
 
-    /// <summary>The revision that served before the current one. An apply that went back does not count.</summary>
-    public Revision? UndoTarget
-    {
-        get
-        {
-            bool hasSkipped = false;
-            for (int i = _all.Count - 2; i >= 0; i--)
-            {
-                bool isSameAsCurrent = hasSkipped && _all[i].Content == Current!.Content;
-                if (!_all[i].WentBack && !isSameAsCurrent)
-                {
-                    return _all[i];
-                }
-
-                hasSkipped = true;
-            }
-
-            return null;
-        }
-    }
-
     /// <summary>
-    /// The revision that served before the last apply, if a reload, a restart or a failover has loaded other files
-    /// since. An undo then leaves that apply in effect.
+    /// What an undo takes back: the last apply or change of the configuration, or else the last change of any file.
     /// </summary>
-    public Revision? BeforeOvertakenApply
+    public Revision? LastChange
     {
         get
         {
-            int apply = _all.FindLastIndex(static r => IsApplied(r) && !IsRollback(r) && !r.WentBack);
-            if (apply <= 0 || IsApplied(Current!))
-            {
-                return null;
-            }
-
-            // Before an undo or a return lie the very files that the operator has left.
-            bool isForward = _all[apply].How == RevisionCause.Apply;
-            return isForward ? _all[..apply].FindLast(static r => r is { WentBack: false, Version: not null }) : null;
+            var changes = _all.Skip(1).Where(static r => !r.WentBack && !IsRollback(r)).ToList();
+            return changes.FindLast(static r => !r.IsData) ?? changes.LastOrDefault();
         }
     }
 
@@ -80,8 +55,8 @@ internal sealed class RevisionList
         return $"revision {number} is not known; {known}";
     }
 
-    /// <summary>Whether a reload, a restart or a failover has loaded other files after that stamp.</summary>
-    public bool HasLoadAfter(long stamp) => Current is { } current && current.Id > stamp && !IsApplied(current);
+    /// <summary>Returns the revision that served before that one.</summary>
+    public Revision? Before(Revision? revision) => _all.FindLast(other => other.Id < revision?.Id && !other.WentBack);
 
     /// <summary>Returns the list with new revisions, or with news of known ones.</summary>
     public RevisionList With(params ReadOnlySpan<Revision> revisions) => new([.. _all, .. revisions]);
@@ -116,10 +91,10 @@ internal sealed class RevisionList
     private static bool IsRollback(Revision revision) => revision.How == RevisionCause.Rollback;
 
     private static bool IsApplied(Revision revision) =>
-        revision.How is not (RevisionCause.Reload or RevisionCause.Restart or RevisionCause.Failover);
+        revision.How is RevisionCause.Apply or RevisionCause.Undo or RevisionCause.Return;
 
     /// <summary>
-    /// Several active nodes each record the same load. Only an apply can change nothing but permissions.
+    /// A commit need not change a shared file. Only an apply can change nothing but permissions.
     /// </summary>
     private static bool Repeats(Revision revision, Revision before)
     {
@@ -138,7 +113,7 @@ internal sealed class RevisionList
                 merged[^1] = before with
                 {
                     Version = before.Version ?? revision.Version,
-                    Loaded = before.Loaded ?? revision.Loaded,
+                    IsCommitted = before.IsCommitted || revision.IsCommitted,
                     Probes = revision.Probes > before.Probes ? revision.Probes : before.Probes,
                     IsGood = before.IsGood || revision.IsGood,
                     WasSuspect = before.WasSuspect || revision.WasSuspect,
@@ -168,19 +143,30 @@ internal sealed class RevisionList
 
     private static List<Revision> Trim(List<Revision> revisions)
     {
-        int first = Math.Max(0, revisions.Count - MaxCount);
-        while (first < revisions.Count - 1 && revisions.Skip(first).Sum(static r => r.Bytes) > MaxBytes)
+        HashSet<long> kept = [];
+        Dictionary<string, int> ofSameFiles = [];
+        int changes = 0, routines = 0;
+        long bytes = 0;
+        bool precedesChange = false;
+        foreach (var revision in Enumerable.Reverse(revisions))
         {
-            first++;
+            bool isRoutine = revision.IsData || (IsRollback(revision) && revision.IsCommitted);
+            string files = string.Join('\0', revision.Changed ?? []);
+            int count = ofSameFiles[files] = ofSameFiles.GetValueOrDefault(files) + (isRoutine ? 1 : 0);
+            bool isKept = isRoutine
+                ? precedesChange || (count <= MaxOfSameFiles && ++routines <= MaxCount)
+                : ++changes <= MaxCount;
+            bytes += isKept ? revision.Bytes : 0;
+            if (isKept && (bytes <= MaxBytes || kept.Count == 0))
+            {
+                kept.Add(revision.Id);
+            }
+
+            // An undo needs what served before the change.
+            precedesChange = revision.WentBack ? precedesChange : !isRoutine && changes < MaxCount;
         }
 
-        var kept = revisions[first..];
-        int lastGood = revisions.FindLastIndex(static r => r is { IsGood: true, Version: not null });
-        if (lastGood >= 0 && lastGood < first)
-        {
-            kept.Insert(0, revisions[lastGood]);
-        }
-
-        return kept;
+        var lastGood = revisions.FindLast(static r => r is { IsGood: true, Version: not null });
+        return revisions.FindAll(revision => kept.Contains(revision.Id) || revision == lastGood);
     }
 }

@@ -1,9 +1,9 @@
 using Buoy.Control;
 
-namespace Buoy.Features.Apply;
+namespace Buoy.Features.Apply.Commits;
 
 /// <summary>
-/// Brings the last apply to its verdict. It is pure, and keeps nothing that the journal could not give it again.
+/// Brings the head to its verdict. It is pure, and keeps nothing that the journal could not give it again.
 /// 1. The applying node judges. While it is offline, or if it takes far too long, every other node does.
 /// 2. It waits for the result of each online node.
 /// 3. If a node could not install or load the files, the apply goes back.
@@ -12,13 +12,14 @@ namespace Buoy.Features.Apply;
 /// 5. The way back is an apply too. Its verdict says whether it has worked.
 /// 6. An active node that learns of an apply only after its verdict has the probes judge it again, because they have
 ///    not seen this node with these files.
-/// 7. If a reload or a start has loaded other files meanwhile, the probes say nothing of the apply, and nothing goes
-/// back.
 /// </summary>
 internal sealed class ApplyJudge(uint self)
 {
     /// <summary>The applying node may have been downgraded, or have switched its sharing off after a fault.</summary>
-    public const int TakeOverMs = 2 * FileExchange.TimeoutMs;
+    public const int TakeOverMs = 2 * StepLimitMs;
+
+    /// <summary>Longer than a node takes for a step: a transfer and two checks.</summary>
+    public const int StepLimitMs = 90_000;
 
     private const int MaxTrials = 3, RetryMs = 1000;
 
@@ -33,14 +34,14 @@ internal sealed class ApplyJudge(uint self)
     /// <summary>Rule 6. While this holds, the node must not install the files.</summary>
     public static bool MustMeasureFirst(ApplyFacts facts, uint self)
     {
-        bool hasStayed = facts is { Applied.Run: { Failure: null, IsForced: false }, Verdict.Error: null };
-        if (!hasStayed || facts.Served is not { Version: not null } served)
+        bool hasStayed = facts is { Head.Run: { Failure: null, IsForced: false }, Verdict.Error: null, Rival: null };
+        if (!hasStayed || facts.Served is not { Version: not "" } served)
         {
             return false;
         }
 
         bool isPending = facts.Online.Any(node => node.Id == self && node.Result is null);
-        return isPending && served.Content != facts.Applied!.Run!.Content;
+        return isPending && served.Content != facts.Head!.Content;
     }
 
     public void Handle(ApplyEvent e, ApplyFacts facts, long now, List<ApplyEffect> effects)
@@ -70,7 +71,7 @@ internal sealed class ApplyJudge(uint self)
             }
         }
 
-        if (facts.IsCatchingUp || _isBusy)
+        if (facts.IsCatchingUp || _isBusy || facts.Rival is not null)
         {
             return;
         }
@@ -82,7 +83,16 @@ internal sealed class ApplyJudge(uint self)
         }
         else if (facts.OpenRun is { } run && IsDue(run, facts, now) && NextStep(run, facts, now) is { } effect)
         {
+            effects.AddRange(RefusalOf(effect, run));
             effects.Add(effect);
+        }
+    }
+
+    private static IEnumerable<ApplyEffect> RefusalOf(ApplyEffect step, ApplyRun run)
+    {
+        if (step is CommitFiles { Commit: { Run.Failure: { } failure } back } && run.Edits is [_, ..] edits)
+        {
+            yield return new PublishRefusal(new(back.Id, RefusalCause.WentBack, run.How, edits, failure.Reasons[0]));
         }
     }
 
@@ -108,7 +118,8 @@ internal sealed class ApplyJudge(uint self)
             return false;
         }
 
-        return facts.Online.All(static node => node.Result is not null) || now - _since >= FileExchange.TimeoutMs;
+        bool IsDone(NodeResult node) => node.Result is not null || run.Lagging?.Contains(node.Name) == true;
+        return facts.Online.All(IsDone) || now - _since >= StepLimitMs;
     }
 
     private ApplyEffect? NextStep(ApplyRun run, ApplyFacts facts, long now)
@@ -141,16 +152,8 @@ internal sealed class ApplyJudge(uint self)
         // Rule 5.
         if (run.Failure is { } failure)
         {
-            string error = ApplyTexts.WentBack(run, _trial, results.HasKeptCopy, results.UsesStoredCopies);
+            string error = ApplyTexts.WentBack(run, _trial);
             return Conclude(facts, error, [.. failure.Warnings, .. results.Warnings]);
-        }
-
-        // Rule 7.
-        if (facts.Revisions.HasLoadAfter(_stamp) && facts.Revisions.Current is { } loaded
-            && loaded.Content != run.Content && loaded.Version != facts.Applied!.Version)
-        {
-            _trial = null;
-            return Conclude(facts, ApplyTexts.Overtaken(loaded), results.Warnings);
         }
 
         // Rule 4.
@@ -192,23 +195,23 @@ internal sealed class ApplyJudge(uint self)
 
     private ApplyEffect GoBack(ApplyRun run, ApplyFacts facts, ApplyFailure failure)
     {
-        if (run.WayBack is not { } version)
+        if (run.WayBack is not { } way)
         {
             return Conclude(facts, ApplyTexts.NoWayBack(failure), failure.Warnings);
         }
 
-        return new CommitFiles(new AppliedFiles(version, run.WayBackPrevious, facts.Applied!.Nodes)
-        {
-            Run = run with { Node = self, Failure = failure },
-        });
+        return new CommitFiles(new NextCommit(facts, self).Back(run with { Node = self, Failure = failure }, way));
     }
 
     private PublishVerdict Conclude(ApplyFacts facts, string? error, IReadOnlyList<string> warnings) =>
-        new(new ApplyVerdict(_stamp, error, warnings, [.. facts.Online.Select(static node => node.Name)])
+        new(new ApplyVerdict(_stamp, error, warnings, [.. Finished(facts)])
         {
             Probes = ProbesOf(_trial),
             HasDownBackend = _trial?.HasDownBackend == true,
         });
+
+    private static IEnumerable<string> Finished(ApplyFacts facts) =>
+        facts.Online.Where(static node => node.Result is { IsInstalled: true }).Select(static node => node.Name);
 
     private static ProbeVerdict ProbesOf(TrialResult? trial) => trial switch
     {
@@ -217,22 +220,23 @@ internal sealed class ApplyJudge(uint self)
         _ => ProbeVerdict.Untested,
     };
 
-    private AppliedFiles Again(ApplyFacts facts, TrialBaseline? baseline)
+    private Commit Again(ApplyFacts facts, TrialBaseline? baseline)
     {
-        var applied = facts.Applied!;
-        return applied with
+        var head = facts.Head!;
+        var served = facts.Served!;
+        var history = head.History with
         {
-            // The original time still decides whether a file has changed since the apply.
-            Packed = applied.Packed ?? facts.Stamp,
-            Run = applied.Run! with
-            {
-                Node = self,
-                IsIdle = false,
-                IsRecorded = true,
-                Baseline = baseline,
-                WayBack = facts.Served!.Version,
-                IsLate = true,
-            },
+            Marks = [.. head.History.Marks.Where(mark => mark.Commit <= served.Commit)],
+            Conflicts = [.. facts.Conflicts],
         };
+        var trees = new Dictionary<string, string> { [facts.NameOf(self)] = served.Tree };
+        return new NextCommit(facts, self).Again(head.Run! with
+        {
+            Node = self,
+            IsIdle = false,
+            IsLate = true,
+            Baseline = baseline,
+            WayBack = new(served.Version, served.Content, history, trees),
+        });
     }
 }

@@ -1,4 +1,4 @@
-namespace Buoy.Features.Apply;
+namespace Buoy.Features.Apply.Commits;
 
 /// <summary>Sorts what the online nodes have made of an apply into errors and warnings. Pure.</summary>
 internal sealed class InstallResults(ApplyRun run, IReadOnlyList<NodeResult> nodes)
@@ -15,10 +15,6 @@ internal sealed class InstallResults(ApplyRun run, IReadOnlyList<NodeResult> nod
         where node.Result?.StandbyError is not null
         select $"the waiting balancer on {node.Name} cannot load the files: {node.Result!.StandbyError}";
 
-    public bool HasKeptCopy => nodes.Any(static node => node.Result?.Kept is not null);
-
-    public bool UsesStoredCopies => nodes.Any(static node => node.Result?.StoredCopies is not null);
-
     private static IEnumerable<string> WarningsOf(NodeResult node)
     {
         if (node.Result?.Kept is { } kept)
@@ -26,23 +22,26 @@ internal sealed class InstallResults(ApplyRun run, IReadOnlyList<NodeResult> nod
             yield return $"{node.Name} {kept}";
         }
 
-        if (node.Result?.StoredCopies is { } files)
+        if (node.Result?.DiskNote is { } note)
         {
-            yield return $"an apply may not write {files} on {node.Name}, so its balancer loads a stored copy until "
-                + "the next apply or reload";
+            yield return $"{node.Name} {note}";
         }
     }
 
     private static string? ErrorOf(ApplyRun run, NodeResult node)
     {
+        if (run.Lagging?.Contains(node.Name) == true)
+        {
+            return null;
+        }
+
         if (node.Result is not { } result)
         {
             return "it does not respond";
         }
 
-        // A missing address is an expected one, because the stage has refused any other.
         bool isExcused = run.IsForced || run.Failure is not null || run.BrokenStandbys?.Contains(node.Name) == true;
-        if (result.Error is not null || isExcused || result.LacksAddress == true)
+        if (result.Error is not null || isExcused)
         {
             return result.Error;
         }

@@ -1,7 +1,7 @@
-namespace Buoy.Features.Apply;
+namespace Buoy.Features.Apply.Commits;
 
 /// <summary>
-/// One node's part in the applies of one resource. It is pure: an event, the facts and the time go in, and effects come
+/// One node's part in the commits of one resource. It is pure: an event, the facts and the time go in, and effects come
 /// out. <see cref="ApplyQueue"/> brings this node's requests to their commit, and <see cref="ApplyJudge"/> brings any
 /// node's commit to its verdict. Only the journal links the two, so a crash or a partition loses nothing but requests
 /// that have changed no file. pair.md, "Files", has the steps.

@@ -1,19 +1,23 @@
 using Buoy.Control;
 
-namespace Buoy.Features.Apply;
+namespace Buoy.Features.Apply.Commits;
 
 /// <summary>What <c>buoy apply</c> prints about its result. Scripts read these texts.</summary>
 internal static class ApplyTexts
 {
+    private const string ChangeTheProbe =
+        "a forced change leaves the status CRITICAL until the probe is changed too; see buoy probe list";
+
     public const string Unchanged = "nothing was changed";
     public const string Replaced = "another apply has replaced this one";
     public const string NotChecked = "the cluster's state is unknown, so the result of the apply is not checked";
 
     public const string NotJudgedYet = "no node may serve now, so the probes judge these files when one does. If they "
         + "fail then, all nodes go back";
+    public const string LacksAddress = "if a failover brings that address, use --force with buoy apply. If the file "
+        + "differs by node, name it in the meta attribute local-files";
 
-    public const string RefusedBeforeLoad = "a trial has shown that, so the new files were not loaded";
-    public const string NeedsYes = "the cluster has apply-confirm, so this change needs --yes";
+    public const string NeedsYes = "clients would notice this change, so it needs --yes";
 
     public const string ChangedSinceQuestion = "the files have changed meanwhile, by an edit or by another apply\n"
         + "an apply keeps the edits that it replaces in /var/lib/buoy/files/replaced\n" + Unchanged;
@@ -32,39 +36,58 @@ internal static class ApplyTexts
             + string.Concat(offline.Select(static node => $"{node} is offline and gets them when it returns.\n"));
     }
 
-    public static string Overtaken(Revision loaded) => $"a {loaded.How} on {loaded.Node} has loaded other files before "
-        + "the probes could judge these; buoy status says whether the nodes differ";
+    public static string Overtaken(string path) => $"{path} is newer in the cluster than this node's edit of it. "
+        + "buoy diff shows how; replace it with --force";
 
-    public static string UndoLeavesApply(Revision current, Revision beforeApply) =>
-        $"this undo takes back only revision {current.Number}, which a {current.How} on {current.Node} has loaded. "
-        + $"To go back to before the last apply: buoy apply --revision {beforeApply.Number}";
+    public static string EarlierRelease(IEnumerable<string> nodes) =>
+        $"{Names(nodes)} runs an earlier release; finish the upgrade first";
+
+    public static string Skipped(IReadOnlyList<string> paths) =>
+        $"the edit of {Name(paths)} is skipped, because it was refused or taken back. buoy apply tries it again";
+
+    /// <summary>Names the first of some files, and counts the others.</summary>
+    public static string Name(IReadOnlyList<string> paths) =>
+        paths.Count == 1 ? paths[0] : $"{paths[0]} and {paths.Count - 1} more";
+
+    public static string Harmful(IEnumerable<string> harm, string how, bool breaksProbe) => Lines(
+    [
+        .. harm,
+        "a trial has shown that, so the new files were not loaded",
+        .. breaksProbe ? [ChangeTheProbe] : Array.Empty<string>(),
+        HowToInsist(how),
+    ]);
+
+    public static string Undoes(Revision undone, RevisionList list)
+    {
+        string later = list.All.Any(other => other.Id > undone.Id && other.IsData && !other.WentBack)
+            ? ", and keeps later lists and certificates" : "";
+        return $"This takes revision {undone.Number} back{later}.\n";
+    }
 
     public static string NoWayBack(ApplyFailure failure) => Lines(
         [.. failure.Reasons,
-            "no node had the previous files any more, so the new ones stay; correct them and apply again"]);
+            "no files have served before, so the new ones stay; correct them and apply again"]);
 
     public static string WayBackFailed(ApplyFailure failure, IEnumerable<string> errors) => Lines(
     [
         .. failure.Reasons,
         .. errors.Select(static error => $"the way back has failed on {error}"),
-        "the nodes run different files; crm status has the details",
+        "the daemons repeat it until it holds; buoy status has the details",
     ]);
 
     /// <param name="trial">Of the previous files. Null if no probe was the reason, or none could run.</param>
-    public static string WentBack(ApplyRun run, TrialResult? trial, bool hasKeptCopy, bool usesStoredCopies)
+    public static string WentBack(ApplyRun run, TrialResult? trial)
     {
         var failure = run.Failure!;
         List<string> lines = [.. failure.Reasons, "all nodes are back on the previous files"];
         if (failure.FailedUrls.Count > 0)
         {
-            lines.AddRange(AfterWayBack(failure, trial));
-            lines.Add("a forced change leaves the status CRITICAL until the probe is changed too; see buoy probe list");
-            string options = run.Baseline is { GuardsBackends: true } ? "--force --yes" : "--force";
-            lines.Add(HowToInsist(run, options, hasKeptCopy, usesStoredCopies));
+            lines.AddRange([.. AfterWayBack(failure, trial), ChangeTheProbe]);
         }
-        else if (failure.HasLostBackend)
+
+        if (failure.FailedUrls.Count > 0 || failure.HasLostBackend)
         {
-            lines.Add(HowToInsist(run, "--yes", hasKeptCopy, usesStoredCopies));
+            lines.Add(HowToInsist(run.How));
         }
 
         return Lines(lines);
@@ -82,18 +105,11 @@ internal static class ApplyTexts
             .DefaultIfEmpty("no node runs the probe now");
     }
 
-    private static string HowToInsist(ApplyRun run, string option, bool hasKeptCopy, bool usesStoredCopies)
+    private static string HowToInsist(string how) => "if the change is intended, " + how switch
     {
-        const string Intended = "if the change is intended, ";
-        return run.How switch
-        {
-            RevisionCause.Undo => Intended + "this brings it back: buoy apply --undo --force",
-            RevisionCause.Return => Intended + "repeat the command with --force",
-            _ when hasKeptCopy => Intended + $"copy the kept files back and run: buoy apply {option}",
-            _ when usesStoredCopies => Intended + $"run: buoy apply {option}",
-            _ => Intended + $"make it again and run: buoy apply {option}",
-        };
-    }
+        RevisionCause.Undo or RevisionCause.Return => "repeat the command with --force",
+        _ => "run: buoy apply --force",
+    };
 
     private static string Lines(IEnumerable<string> lines) => string.Join('\n', lines);
 }

@@ -1,0 +1,80 @@
+using System.Text.Json;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
+
+namespace Buoy.Features.Apply.Trees;
+
+/// <summary>Why a file on the disk differs from the served one although it is no new edit. Stored as numbers.</summary>
+internal enum DiskNoteKind
+{
+    /// <summary>A commit has changed the file, and could not write it here.</summary>
+    Outdated,
+
+    /// <summary>The same, for a commit that has gone back to an earlier revision.</summary>
+    Undone,
+
+    /// <summary>It has an old edit, and another node has committed the file since.</summary>
+    Overtaken,
+}
+
+internal sealed record DiskNote(string Digest, DiskNoteKind Kind);
+
+/// <summary>
+/// Remembers the contents on this node's disk that a reload must not take for a change, because it would put an old
+/// certificate or an undone edit back. For <see cref="FileWorker"/>'s thread.
+/// </summary>
+internal sealed class DiskNotes(string directory)
+{
+    private readonly string _path = Path.Combine(directory, "notes-1.json");
+    private bool _isUnsaved;
+
+    public IEnumerable<string> Paths => All.Keys;
+
+    private Dictionary<string, DiskNote> All => field ??= Load();
+
+    /// <summary>Returns null if the disk's file, which has that digest, is an edit.</summary>
+    public DiskNoteKind? Of(string path, string digest) =>
+        All.GetValueOrDefault(path) is { } note && note.Digest == digest ? note.Kind : null;
+
+    public void Set(string path, DiskNote note)
+    {
+        _isUnsaved |= All.GetValueOrDefault(path) != note;
+        All[path] = note;
+    }
+
+    public void Remove(string path) => _isUnsaved |= All.Remove(path);
+
+    /// <summary>On a full disk the notes count until the daemon ends, and the next call tries again.</summary>
+    public void Save()
+    {
+        if (!_isUnsaved)
+        {
+            return;
+        }
+
+        try
+        {
+            AtomicFile.Write(_path,
+                file => JsonSerializer.Serialize(file, All, SharingJson.Default.DictionaryStringDiskNote),
+                AtomicFile.OwnerOnly, flush: true);
+            _isUnsaved = false;
+        }
+        catch (IOException)
+        {
+            // The commit must go on, above all if it is a way back.
+        }
+    }
+
+    private Dictionary<string, DiskNote> Load()
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(File.ReadAllBytes(_path), SharingJson.Default.DictionaryStringDiskNote)
+                ?? [];
+        }
+        catch (Exception e) when (e is IOException or JsonException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using Buoy.Agents;
+using Buoy.Agents.Balancer;
+using Buoy.Cib;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Features.Apply.Trees;
+
+/// <summary>
+/// What a resource's balancer would load if this program's daemon started now. It changes nothing in the state
+/// directory, which another release's daemon may be using.
+/// </summary>
+internal sealed class RevisionPreview : IDisposable
+{
+    private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("buoy-revision-");
+
+    public RevisionPreview(string state, CibPrimitive balancer, string[] arguments)
+    {
+        var journal = ClusterJournal.ReadOnly(new ReplicaHub(0), Path.Combine(state, "journal"));
+        var store = new FileStore(Path.Combine(state, "files"));
+        var revision = new CommitLog(journal, balancer.Id, static node => $"{node}").Unadopted;
+        if (revision?.Version is not { } version || !store.Has(version))
+        {
+            Index = ServedTrees.In(state).IndexOf(balancer.Id);
+            return;
+        }
+
+        try
+        {
+            string directory = _scratch.FullName;
+            var trees = new TreeStore(ServedTrees.In(directory), new FileStore(directory), directory);
+            var local = new LocalFiles(balancer.Meta(LocalFiles.Attribute) ?? "", FilePaths.Parent(arguments[1]));
+            var builder =
+                new TreeBuilder(new BalancerSetup(balancer.Id, [], arguments, ""), local, trees, new(directory));
+            Index = trees.Scratch(EarlierStore.Lay(builder, store.Open(version)));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+        {
+            // The daemon would fail in the same way, and its balancer would load the disk.
+        }
+    }
+
+    /// <summary>The index of a tree. Null if the balancer would load the disk.</summary>
+    public string? Index { get; }
+
+    public void Dispose() => _scratch.Delete(recursive: true);
+}

@@ -1,0 +1,87 @@
+using Buoy.Features.Apply.Commits;
+using Buoy.Features.Apply.Sharing;
+using Buoy.Linux.Files;
+
+namespace Buoy.Features.Apply.Trees;
+
+/// <summary>
+/// Makes the tree for a commit that this node has not staged, because it was away or is new. It is made on the loop,
+/// runs on <see cref="FileWorker"/>'s thread, and throws <see cref="IOException"/>.
+/// </summary>
+internal sealed class TreeChoice(Commit head)
+{
+    /// <summary>The commit that this node has installed last, or 0.</summary>
+    public required long Installed { get; init; }
+
+    /// <summary>What this node has, or has on its disk, are the files of its first start.</summary>
+    public required bool IsFirstStart { get; init; }
+
+    /// <summary>No other node's files replace those of this node's first start.</summary>
+    public required bool KeepsFirstFiles { get; init; }
+
+    /// <summary>The files that differ by node in this cluster.</summary>
+    public required IReadOnlyCollection<string> PerNode { get; init; }
+
+    /// <summary>This node has yet to get an apply, which ends all undeclared differences.</summary>
+    public bool IsWhole => head.History.WholeAt > Installed && !(IsFirstStart && KeepsFirstFiles);
+
+    public StoredTree Make(TreeBuilder builder, FileSet version)
+    {
+        var basis = builder.Served?.Files ?? (IsFirstStart ? FirstFiles(builder, version) : null);
+        bool keepsAll = head.IsFirst() || (KeepsFirstFiles && (IsFirstStart || head.IsStart));
+        if (basis is not null && keepsAll)
+        {
+            return builder.Save(basis, head.Version, version);
+        }
+
+        var rules = Rules(basis) with { CommittedAt = head.Revisions[0].Id };
+        var plan = builder.Plan(version, basis ?? FileTree.Empty, rules);
+        return builder.Save(builder.Load(plan, CheckTerms.Lenient).Tree, head.Version, version);
+    }
+
+    /// <summary>Returns null if the disk has nothing that a balancer could start with.</summary>
+    private FileTree? FirstFiles(TreeBuilder builder, FileSet version)
+    {
+        try
+        {
+            var loaded = FileList.Read(builder.Setup.LoadedList);
+            if (loaded?.HasSameContent() == true)
+            {
+                return builder.Capture(loaded, FileTree.Empty);
+            }
+
+            // What was edited since the first start is a draft.
+            bool IsEdited(string path) => !KeepsFirstFiles && loaded?.Paths.Contains(path) == true
+                && loaded.ChecksumOf(path) != FileList.Checksum(path);
+            var shared = builder.Plan(version, FileTree.Empty, OwnFileRules.KeepDeclared).Entries;
+            var overlay = new FileTree(shared.Where(entry => IsEdited(entry.Key)).ToDictionary());
+            return builder.Load(overlay, CheckTerms.Lenient).Tree;
+        }
+        catch (InvalidFilesException)
+        {
+            return null;
+        }
+    }
+
+    private OwnFileRules Rules(FileTree? basis)
+    {
+        if (basis is null)
+        {
+            return OwnFileRules.KeepDeclared with { ReadsLocal = true, FromDisk = PerNode };
+        }
+
+        if (IsWhole)
+        {
+            return OwnFileRules.KeepDeclared;
+        }
+
+        if (!IsFirstStart)
+        {
+            return OwnFileRules.KeepAll;
+        }
+
+        // A file that the other nodes began with too is shared, whatever they have made of it since.
+        var began = head.History.InEffect().ToDictionary(static mark => mark.Path, static mark => mark.Was);
+        return new((path, entry) => began.GetValueOrDefault(path) != entry.Source);
+    }
+}

@@ -1,0 +1,295 @@
+"""Only committed files serve, whatever the disks have, and a reload is a commit."""
+import json
+import ssl
+import time
+
+import pytest
+
+from lab.pair import HEAD, HERE, get, until
+from lab.system import certificate, sh
+
+SITE = HEAD + f"""frontend f
+  bind :8080
+  bind :8443 ssl crt /mnt/etc/certs
+  http-request deny if {{ path /admin }}
+  http-request return status 200 content-type text/plain lf-string "VERSION %[str(k),map(/mnt/etc/v.map)]" \
+if {{ path /version }}
+  default_backend web
+backend web
+  server a {HERE}:7001 check inter 200
+"""
+OUTSIDE = "/etc/ssl/site.pem"
+
+
+def config(version, old="", new=""):
+    return SITE.replace("VERSION", str(version)).replace(old, new)
+
+
+def site(text=None):
+    return {"haproxy.cfg": text or config(0), "v.map": "k 0\n", "certs/a.pem": certificate("a")}
+
+
+def served(node):
+    """The versions of the configuration and of the map."""
+    return get(8080, "/version", node.address)[1]
+
+
+def all_serve(pair, expected):
+    online = [node for node in pair.nodes if node.daemon]
+    until(lambda: f"{[served(n) for n in online]}", lambda: all(served(n) == expected for n in online))
+
+
+def complaint(node):
+    return node.buoy("crm", "status").partition("Nodes Differ:")[2].strip()
+
+
+def revisions(node):
+    return json.loads(node.buoy("revisions", "--json"))
+
+
+def shown(pem):
+    return ssl.PEM_cert_to_DER_cert(pem[pem.index("-----BEGIN CERT"):pem.index("-----END CERT") + 25])
+
+
+def cold_start(pair):
+    for node in pair.nodes:
+        node.cut_power()
+    for node in pair.nodes:
+        node.power_on()
+        node.start_daemon()
+    pair.settle()
+
+
+def visit(path):
+    """Fills the sample of recent requests."""
+    for _ in range(5):
+        get(8080, path)
+
+
+def isolate(pair, node):
+    node.rules("input", f"ip saddr {pair.other(node).address} drop", table="ip split")
+    node.rules("output", f"ip daddr {pair.other(node).address} drop", table="ip split2")
+    until("both are alone", lambda: all(pair.members(each) == 1 for each in pair.nodes))
+
+
+def heal(pair, node):
+    node.run("nft", "delete table ip split; delete table ip split2")
+    until("they meet", lambda: all(pair.members(each) == 2 for each in pair.nodes))
+    pair.settle()
+
+
+def test_no_edit_serves_after_a_move_a_crash_or_a_cold_start(start):
+    pair = start(site())
+    for node in pair.nodes:
+        node.write("haproxy.cfg", config(1, "  http-request deny if { path /admin }\n"))
+        node.write("certs/0.pem", certificate("draft"))
+    until("the edit is named", lambda: "has not committed the changes of" in complaint(pair.active))
+    first = get(8443, tls=True)[2]
+    for event in pair.move, pair.kill_balancer, lambda: pair.revive(pair.crash()):
+        event()
+        assert (served(pair.active), get(8080, "/admin")[0], get(8443, tls=True)[2]) == ("0 0", 403, first)
+
+    for node in pair.nodes:
+        sh(f"rm -r {node.mnt}/etc/*")
+    cold_start(pair)
+    assert (served(pair.active), get(8443, tls=True)[2]) == ("0 0", first)
+    pair.active.buoy("apply", "--revision", "1")
+    assert [node.read("haproxy.cfg") for node in pair.nodes] == [config(0)] * 2
+    until(lambda: complaint(pair.active), lambda: not complaint(pair.active))
+    assert len(revisions(pair.active)) == 1
+
+
+@pytest.mark.parametrize("command", ["buoy reload", "crm resource reload haproxy", "crm -w resource restart haproxy",
+                                     "kill -USR2 $(cat /run/haproxy.pid)"], ids=["buoy", "crm", "restart", "signal"])
+def test_each_kind_of_reload_commits_and_refuses(start, command):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    a.write("haproxy.cfg", config(1))
+    a.shell(command)
+    all_serve(pair, "1 0")
+    until("the disk follows", lambda: b.read("haproxy.cfg") == config(1))
+    pair.settle()
+    visit("/")
+    pair.active.write("haproxy.cfg", harmful := config(2, "{ path /admin }", "TRUE"))
+    code, output = pair.active.attempt(command)
+    assert "USR2" in command or (code and "would turn away" in output), output
+    until("the log has the reason", lambda: "is refused: the new files would turn away" in pair.active.log.read_text())
+    until("the status has it too", lambda: "would turn away" in pair.passive.buoy("status", check=False))
+    assert [served(node) for node in pair.nodes] == ["1 0"] * 2 and pair.active.read("haproxy.cfg") == harmful
+
+
+@pytest.mark.parametrize("draft", [config(1, "{ path /admin }", "{ path /none }"), config(1) + "nonsense\n"],
+                         ids=["unconfirmed", "invalid"])
+def test_refused_edit_neither_serves_nor_blocks_a_job(start, draft):
+    pair = start(site())
+    visit("/admin")
+    for node in pair.nodes:
+        node.write("haproxy.cfg", draft)
+    pair.active.refusal("apply")
+    for version, node in enumerate(pair.nodes, 1):
+        node.refusal("reload")
+        node.write("v.map", f"k {version}\n")
+        assert "haproxy.cfg is skipped" in node.attempt("buoy reload")[1]
+        all_serve(pair, f"0 {version}")
+    assert [node.read("haproxy.cfg") for node in pair.nodes] == [draft] * 2
+    pair.passive.write("haproxy.cfg", config(2))
+    pair.passive.buoy("reload")
+    all_serve(pair, "2 2")
+
+
+def test_reload_passes_once_the_missing_file_has_come(start):
+    pair = start(site())
+    pair.active.write("haproxy.cfg", config(1, "{ path /admin }", "{ path -f /mnt/etc/paths }"))
+    pair.active.refusal("reload")
+    pair.active.write("paths", "/admin\n")
+    pair.active.buoy("reload")
+    all_serve(pair, "1 0")
+
+
+def test_reload_that_loses_a_backend_goes_back_and_a_ban_does_not(start):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    visit("/")
+    b.write("haproxy.cfg", harmful := config(1, ":7001", ":7999"))
+    assert "backend web had a server up" in b.refusal("reload")
+    assert (served(a), a.read("haproxy.cfg"), b.read("haproxy.cfg")) == ("0 0", config(0), harmful)
+    b.write("haproxy.cfg", config(1, "{ path /admin }", f"{{ src {HERE} }}"))
+    b.buoy("reload")
+    assert get(8080)[0] == 403
+
+
+def test_renewal_on_one_node_is_served_and_never_taken_back(start):
+    """The certificate lies where no commit may write."""
+    old, new = certificate("a"), certificate("a")
+    pair = start(site(config(0, "/mnt/etc/certs", OUTSIDE)) | {OUTSIDE: old})
+    a, b = pair.active, pair.passive
+    b.write(OUTSIDE, new)
+    b.buoy("reload")
+    assert (get(8443, tls=True)[2], a.read(OUTSIDE)) == (shown(new), old)
+    pair.kill_daemon(a)
+    for version, command in enumerate(["reload", "apply"], 1):
+        a.write("v.map", f"k {version}\n")
+        a.buoy(command)
+        assert (served(pair.active), get(8443, tls=True)[2]) == (f"0 {version}", shown(new))
+    time.sleep(3)
+    assert not complaint(a)
+
+
+def test_reload_overwrites_no_edit_elsewhere(start):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    b.write("haproxy.cfg", config(7))
+    a.write("haproxy.cfg", config(1))
+    a.write("v.map", "k 1\n")
+    a.buoy("reload")
+    all_serve(pair, "1 1")
+    assert (b.read("haproxy.cfg"), b.read("v.map")) == (config(7), "k 1\n")
+
+
+def test_template_that_differs_by_node_stays_each_nodes_own(start):
+    def deploy(node, version):
+        node.write("haproxy.cfg", config(f"{node.name}.{version}") + f"listen own\n  bind {node.address}:8099\n")
+
+    pair = start(site(), before=lambda node: deploy(node, 0))
+    a, b = pair.nodes
+    for version, (first, second) in enumerate([(a, b), (b, a)], 1):
+        for node in first, second:
+            deploy(node, version)
+            node.write("v.map", f"k {version}\n")
+            node.buoy("reload")
+            assert served(node) == f"{node.name}.{version} {version}"
+    cold_start(pair)
+    assert [served(a), served(b)] == ["n1.2 2", "n2.2 2"]
+
+
+def test_undo_keeps_later_lists(start):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    a.write("haproxy.cfg", config(1))
+    a.buoy("apply")
+    for version in range(1, 26):
+        b.write("v.map", f"k {version}\n")
+        b.buoy("reload")
+    assert [r["number"] for r in revisions(a)] == [1, 2, 25, 26, 27]
+    for version in 0, 1:
+        a.buoy("apply", "--undo")
+        all_serve(pair, f"{version} 25")
+        assert b.read("haproxy.cfg") == config(version)
+
+
+def test_change_in_file_and_socket_outlasts_a_cold_start(start):
+    pair = start(site())
+    a, renewed = pair.active, certificate("a")
+    process = a.balancer()
+    a.write("v.map", "k 1\n")
+    a.ask("set map /mnt/etc/v.map k 1")
+    a.write("certs/a.pem", renewed)
+    a.ask(f"set ssl cert /mnt/etc/certs/a.pem <<\n{renewed.strip()}\n")
+    a.ask("commit ssl cert /mnt/etc/certs/a.pem")
+    until("both are recorded", lambda: (pair.passive.read("v.map"), pair.passive.read("certs/a.pem"))
+          == ("k 1\n", renewed))
+    assert a.balancer() == process and revisions(a)[-1]["how"] == "runtime"
+
+    # An edit that no command has made is no such change.
+    a.write("v.map", "k 2\n")
+    until("the edit is named", lambda: "v.map" in complaint(a))
+    cold_start(pair)
+    assert (served(pair.active), get(8443, tls=True)[2]) == ("0 1", shown(renewed))
+
+
+def test_commits_of_a_partition_are_merged_or_shown(start):
+    pair = start(site())
+    a, b = pair.nodes
+    isolate(pair, a)
+    a.write("haproxy.cfg", config(1))
+    a.buoy("apply")
+    assert "Nothing differs" in b.buoy("apply")
+    b.write("v.map", "k 1\n")
+    b.buoy("reload")
+    heal(pair, a)
+    all_serve(pair, "1 1")
+    assert "Conflicts" not in a.buoy("crm", "status")
+
+    isolate(pair, a)
+    for version, node in (2, a), (3, b):
+        node.write("haproxy.cfg", config(version))
+        node.buoy("apply")
+    heal(pair, a)
+    all_serve(pair, "3 1")
+    until(lambda: b.buoy("revisions"), lambda: "No conflicts" not in b.buoy("crm", "cluster", "conflicts"))
+    lost = b.buoy("crm", "cluster", "conflicts")
+    assert "/mnt/etc/haproxy.cfg (revision" in lost and f"on {a.name}" in lost
+    assert not b.attempt(f"buoy diff --revision {revisions(b)[-1]['number']}")[0]
+    b.buoy("crm", "cluster", "conflicts", "dismiss", "all")
+    until("it is gone", lambda: "Conflicts" not in a.buoy("crm", "status"))
+
+
+def test_way_back_needs_no_room_and_no_other_node(start):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    a.write("haproxy.cfg", config(1))
+    a.buoy("apply")
+    for node in pair.nodes:
+        sh(f"mount -o remount,size=8m {node.mnt}/state; cat /dev/zero >{node.mnt}/state/full 2>/dev/null || true")
+    a.write("v.map", "k 1\n")
+    assert "No space left" in a.refusal("reload")
+    a.buoy("apply", "--undo")
+    all_serve(pair, "0 0")
+
+    # A full standby blocks no renewal, and catches up by itself.
+    (a.mnt / "state/full").unlink()
+    a.buoy("reload")
+    assert (served(a), served(b)) == ("0 1", "0 0")
+    until("it is named", lambda: f"{b.name} could not install" in complaint(a))
+    (b.mnt / "state/full").unlink()
+    all_serve(pair, "0 1")
+
+
+def test_node_without_its_store_gets_the_revision_and_not_its_disk(start):
+    pair = start(site())
+    a, b = pair.active, pair.crash(pair.passive)
+    b.write("haproxy.cfg", config(7))
+    sh(f"rm -r {b.mnt}/state/files {b.mnt}/state/journal")
+    pair.revive(b)
+    all_serve(pair, "0 0")
+    until("the edit is named", lambda: f"{b.name} has not committed" in complaint(a))
