@@ -82,10 +82,6 @@ internal static class BackupCommand
         task.Finish(settles: false);
     }
 
-    /// <summary>
-    /// Warns of files that differ between the nodes. A passive node loads an edit at once, so only this comparison
-    /// reveals an edit that has never served traffic.
-    /// </summary>
     private static IEnumerable<string> DifferingFiles(DailyTask task) =>
         from difference in task.Daemon.Membership().Sharing?.Differences ?? []
         select $"{difference.File} differs between the nodes, and the backup has this node's. buoy diff shows how";

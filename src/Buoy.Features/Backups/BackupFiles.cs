@@ -67,6 +67,25 @@ internal sealed class BackupFiles
 
     public bool Has(string path) => _items.ContainsKey(LinkPath.Resolve(path));
 
+    /// <summary>Returns whether that changes the backup. A file that was left out on purpose stays out.</summary>
+    public bool Replace(string path, byte[] content)
+    {
+        string real = LinkPath.Resolve(path);
+        var item = _items.GetValueOrDefault(real);
+        bool stays = item is null ? Path.Exists(real) || !IsKept(real) : content.AsSpan().SequenceEqual(item.Content);
+        if (stays)
+        {
+            return false;
+        }
+
+        _items[real] = new(real, item?.Permissions ?? FilePermissions.Own(AtomicFile.OwnerOnly), content);
+        return true;
+    }
+
+    /// <summary>Removes a file, or the link itself.</summary>
+    public bool Remove(string path) => File.Exists(path)
+        && _items.Remove(Path.Join(LinkPath.Resolve(Path.GetDirectoryName(path)!), Path.GetFileName(path)));
+
     /// <summary>
     /// Adds the paths with all their content. A file is left out in favour of its package only if it lies outside these
     /// paths and is reached through a link.

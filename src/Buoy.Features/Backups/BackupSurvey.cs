@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Agents.Balancer;
 using Buoy.Cluster.Migrations;
 using Buoy.Features.Alerts;
 using Buoy.Features.Setup;
@@ -18,7 +19,7 @@ internal sealed class BackupSurvey
     /// </summary>
     private const long MaxNamedFile = 128 << 20;
 
-    private readonly List<string> _whole;
+    private readonly List<string> _whole, _drafts = [], _invalid = [];
 
     /// <summary>
     /// The packages of the programs that scripts appear to run. This is a guess, so a restore does not require them.
@@ -67,9 +68,7 @@ internal sealed class BackupSurvey
             from path in ofCib
             where FileIdentity.IsRegular(path) && FileIdentity.SizeOf(path) == 0
             select $"a restore puts the empty file {path} on every node. If it is a flag, back up without it");
-        var loaded = NodeDescription.LoadedLists().Where(l => new Cib.CibResources(cib).Find(l.Resource) is not null);
-        Warnings.AddRange(loaded.SelectMany(static l => Unloaded(l.Files)).Distinct().Select(
-            static path => $"{path} has an edit that has never served on this node, and a restore would load it"));
+        AddCommitted(ServedTrees.In(state), new Cib.CibResources(cib));
     }
 
     public BackupFiles Files { get; } = new();
@@ -105,11 +104,18 @@ internal sealed class BackupSurvey
         yield return "A backup cannot know what a script or another service reads. Link such files into /etc/corosync";
     }
 
-    private static List<string> Unloaded(FileList loaded)
+    private void AddCommitted(ServedTrees served, Cib.CibResources resources)
     {
-        var present = new FileList();
-        loaded.Paths.ToList().ForEach(path => present.Add(path));
-        return present.ChangedSince(loaded);
+        var replaced = served.Stored().Where(name => resources.Find(name) is not null).Select(served.IndexOf)
+            .OfType<string>()
+            .SelectMany(index => CommittedFiles.PutInto(Files, FileTree.Read(index), _drafts)).ToList();
+        Warnings.AddRange(replaced.Distinct().Select(
+            static path => $"{path} has an edit that is not committed, and the backup has what serves"));
+        if (replaced.Count == 0)
+        {
+            Warnings.AddRange(_invalid.Select(
+                static path => $"{path} has an error, which a restore brings back. haproxy -c -f {path} names it"));
+        }
     }
 
     private bool IsInWhole(string path) => _whole.Exists(top => LinkPath.IsWithin(path, top));
@@ -122,9 +128,10 @@ internal sealed class BackupSurvey
         var (read, words, isValid) = NamedPaths.OfBalancer(files);
         if (!isValid && Path.Exists(files[0]))
         {
-            Warnings.Add($"{files[0]} has an error, which a restore brings back. haproxy -c -f {files[0]} names it");
+            _invalid.Add(files[0]);
         }
 
+        _drafts.AddRange(read.Paths);
         Files.Add(read.Paths, BackupArchive.MaxBytes);
         return [.. words.Except(read.Paths)];
     }

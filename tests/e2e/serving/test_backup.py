@@ -44,8 +44,8 @@ def test_backup_takes_named_files():
     assert {*own, "/usr/bin/tac", "/usr/local/bin/compiled"} <= taken & set(re.findall("Also taken: (.*)", said))
     assert {"/etc/letsencrypt/archive/site/cert1.pem", "/etc/haproxy/secret"} <= taken and "/run/secret" not in taken
     assert not taken & {"/usr/bin/grep", "/etc/hosts", "/etc/haproxy/earlier", "/etc/haproxy/f", "/opt/vars"}
-    assert re.search("packages:.* grep", said) and "Not taken: /opt/vars" in said and "never served" in said
-    require(20, lambda: "cfg differs between the nodes" in site.nodes[1].shell("buoy backup b"), "lb2 warns too")
+    assert re.search("packages:.* grep", said) and "Not taken: /opt/vars" in said and "not committed" in said
+    assert "external-check" not in first.shell(f"tar -xzOf {BACKUP} {HAPROXY_CFG[1:]}")
 
     first.shell(f"tar -czf other.tar.gz /opt/vars; buoy backup {BACKUP}")
     assert "exists" in refusal(first, "buoy backup other.tar.gz")
