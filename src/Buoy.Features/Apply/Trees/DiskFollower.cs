@@ -8,7 +8,7 @@ namespace Buoy.Features.Apply.Trees;
 /// <param name="Time">The commit's, in nanoseconds since 1970.</param>
 internal sealed record DiskRules(long Time)
 {
-    /// <summary>Edits from before this time are replaced, and modes are aligned. Null leaves all edits.</summary>
+    /// <summary>Edits from before this time are replaced. Null leaves all edits.</summary>
     public long? ReplacesBefore { get; init; }
 
     /// <summary>The node has lost its store, so nothing tells its edits from files that are out of date.</summary>
@@ -16,6 +16,8 @@ internal sealed record DiskRules(long Time)
 
     /// <summary>It returns to an earlier revision.</summary>
     public bool Restores { get; init; }
+
+    public bool AlignsModes => ReplacesBefore is not null || Restores;
 
     /// <summary>For a way back: only these files, which the commit itself has written. The edit stays.</summary>
     public IReadOnlySet<string>? Only { get; init; }
@@ -44,7 +46,7 @@ internal sealed class DiskFollower
         var items = version.Items.DistinctBy(static item => item.Path).ToDictionary(static item => item.Path);
         var changed = after.ChangedSince(before).ToHashSet();
         var paths = changed.Union(notes.Paths);
-        if (rules.ReplacesBefore is not null)
+        if (rules.AlignsModes)
         {
             paths = paths.Union(after.Entries.Keys).Union(DiskEdits.Find(builder).Select(static edit => edit.Path));
         }
@@ -123,7 +125,7 @@ internal sealed class DiskFollower
         string digest = FileItem.Of(path).Digest;
         if (digest == item.Digest)
         {
-            return rules.ReplacesBefore is not null && isWritable;
+            return rules.AlignsModes && isWritable;
         }
 
         bool isServed = digest == (_before[path]?.Source ?? "");
