@@ -159,7 +159,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} does not share the balancer's state ({{ $labels.kind }})"
-          description: "A failover would change the service. crm status names the reason."
+          description: "An edit is not committed, or a failover would change the service. crm status names the reason."
       - alert: BuoyNoQuorum
         expr: buoy_quorate == 0
         for: 30s

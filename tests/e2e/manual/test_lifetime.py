@@ -9,7 +9,7 @@ from lab.container import packages
 from lab.machine import Machine
 from lab.manual.site import EXAMPLE, FLOATING, HEALTH, IDLE, INSTALL, UNPACK, boot, on, shows, wait
 from lab.releases import copy_release, from_each
-from lab.stack import AUTHKEY, HAPROXY_CFG, RELEASES, TOO_OLD, Stack
+from lab.stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, RELEASES, TOO_OLD, Stack
 from lab.system import WORK, require, sh
 
 BREAK, REPAIR = f"echo nonsense >>{HAPROXY_CFG}", f"sed -i /^nonsense/d {HAPROXY_CFG}"
@@ -73,10 +73,11 @@ def test_cloud(site):
 def upgrade_under_load(site):
     first = site.nodes[0]
     with site.load():
-        # A refused file stops the upgrade, and no process.
+        # A refused file stops the upgrade, and no process. A draft stops nothing, because no balancer loads it.
         daemon = on(first, DAEMON)
-        assert on(first, BREAK, "! dpkg -i newer.deb", DAEMON) == daemon
-        on(first, REPAIR, "dpkg --configure buoy")
+        assert on(first, f"echo 'nonsense {{' >>{COROSYNC_CONF}", "! dpkg -i newer.deb", DAEMON) == daemon
+        on(first, f"sed -i /^nonsense/d {COROSYNC_CONF}", BREAK, "dpkg --configure buoy", REPAIR)
+        site.settle()
         for node in site.nodes:
             on(node, "apt install ./newer.deb")
             site.settle()

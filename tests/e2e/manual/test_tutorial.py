@@ -54,7 +54,7 @@ def follow(site, install):
     assert site.responds(HEALTH)
     assert "not checked" not in on(first, block(2, 6).strip())
 
-    on(first, f"sed -i s,/health$,/alive, {HAPROXY_CFG}", block(3, 1).strip())
+    on(first, f"sed -i s,/health$,/alive, {HAPROXY_CFG}", block(3, 1).strip() + " --yes")
     alive = HEALTH.replace("health", "alive")
     assert site.responds(alive)
 

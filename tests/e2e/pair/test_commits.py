@@ -167,9 +167,9 @@ def test_renewal_on_one_node_is_served_and_never_taken_back(start):
     b.buoy("reload")
     assert (get(8443, tls=True)[2], a.read(OUTSIDE)) == (shown(new), old)
     pair.kill_daemon(a)
-    for version, command in enumerate(["reload", "apply"], 1):
+    for version, command in enumerate(["reload", "apply", "apply --force"], 1):
         a.write("v.map", f"k {version}\n")
-        a.buoy(command)
+        a.buoy(*command.split())
         assert (served(pair.active), get(8443, tls=True)[2]) == (f"0 {version}", shown(new))
     time.sleep(3)
     assert not complaint(a)
@@ -293,3 +293,44 @@ def test_node_without_its_store_gets_the_revision_and_not_its_disk(start):
     pair.revive(b)
     all_serve(pair, "0 0")
     until("the edit is named", lambda: f"{b.name} has not committed" in complaint(a))
+    b.write("v.map", "k 1\n")
+    assert "haproxy.cfg is skipped" in b.attempt("buoy reload")[1]
+    all_serve(pair, "0 1")
+
+
+def test_backend_that_no_frontend_uses_may_lose_its_server(start):
+    idle = f"backend idle\n  server a {HERE}:7001 check inter 200\n"
+    pair = start(site(config(0) + idle))
+    pair.active.write("haproxy.cfg", config(1) + idle.replace(":7001", ":7999"))
+    pair.active.buoy("reload")
+    all_serve(pair, "1 0")
+
+
+def test_refused_edit_blocks_no_restart(start):
+    pair = start(site())
+    pair.passive.write("haproxy.cfg", config(1, ":7001", ":7999"))
+    pair.passive.refusal("reload")
+    pair.active.buoy("crm", "resource", "restart", "haproxy")
+    pair.settle()
+    all_serve(pair, "0 0")
+
+
+def test_reload_just_after_the_start_of_the_daemon_commits(start):
+    pair = start(site())
+    pair.active.write("haproxy.cfg", config(1))
+    pair.active.buoy("reload")
+    node = pair.crash(pair.passive)
+    node.write("v.map", "k 1\n")
+    until("the loss is noticed", lambda: pair.members(pair.active) == 1)
+    node.power_on()
+    node.start_daemon()
+    node.buoy("reload")
+    all_serve(pair, "1 1")
+
+
+def test_other_conffile_reaches_the_passive_node(start):
+    pair = start(site() | {"other.cfg": config(1)})
+    pair.active.buoy("crm", "resource", "param", "haproxy", "set", "conffile", "/mnt/etc/other.cfg")
+    until("it serves", lambda: get(8080, "/version")[1] == "1 0")
+    time.sleep(5)
+    until(lambda: complaint(pair.active), lambda: not complaint(pair.active))
