@@ -10,6 +10,8 @@ namespace Buoy.Features.Apply.Trees;
 /// </summary>
 internal sealed class TreeChoice(Commit head)
 {
+    private const int MaxTries = 3;
+
     /// <summary>The commit that this node has installed last, or 0.</summary>
     public required long Installed { get; init; }
 
@@ -40,7 +42,7 @@ internal sealed class TreeChoice(Commit head)
     }
 
     /// <summary>Returns null if the disk has nothing that a balancer could start with.</summary>
-    private FileTree? FirstFiles(TreeBuilder builder, FileSet version)
+    private FileTree? FirstFiles(TreeBuilder builder, FileSet version, int tries = MaxTries)
     {
         try
         {
@@ -56,6 +58,11 @@ internal sealed class TreeChoice(Commit head)
             var shared = builder.Plan(version, FileTree.Empty, OwnFileRules.KeepDeclared).Entries;
             var overlay = new FileTree(shared.Where(entry => IsEdited(entry.Key)).ToDictionary());
             return builder.Load(overlay, CheckTerms.Lenient).Tree;
+        }
+        catch (FileChangedException) when (tries > 1)
+        {
+            // Not later: until this node has a tree, its next start would load the edit.
+            return FirstFiles(builder, version, tries - 1);
         }
         catch (InvalidFilesException)
         {
