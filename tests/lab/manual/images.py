@@ -38,6 +38,11 @@ def with_certbot() -> Path:
     return _offering("certbot python3-certbot-dns-rfc2136", "openssl", "")
 
 
+def with_jobs() -> Path:
+    """apt can install what changes a site's files unattended."""
+    return _offering("certbot cron", "openssl", "")
+
+
 def with_rivals() -> Path:
     """apt can install the programs that Buoy replaces, and pcs."""
     return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs",
