@@ -260,7 +260,10 @@ def test_refusals(start):
             a.write("v.map", f"k 1\n# {node.name} {part}\n")
             refused("No space left")
             full.unlink()
-    until("the difference is reported", lambda: "has not committed" in complaint(b))
+    # Of several edits the status names only the first.
+    a.write("haproxy.cfg", SITE.replace("VERSION", "0"))
+    line = f"{a.name} has not committed the changes of /mnt/etc/v.map"
+    until(lambda: complaint(b), lambda: line in complaint(b))
     edit(a, 1)
     a.buoy("apply")
     all_serve(pair, 1)
