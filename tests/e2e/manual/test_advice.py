@@ -24,6 +24,11 @@ def obey(node, problem, prefix=""):
                                  advice(node, problem, prefix))[0], IDLE)
 
 
+def commit(node):
+    """The advice on an edit begins with the command that commits it, and ends with the one that drops it."""
+    on(node, re.match(rf"On {node.name}: (buoy [^.]*)\. ", advice(node, f"An edit on {node.name}"))[1], IDLE)
+
+
 @pytest.mark.parametrize("prefix", ["", LIKE_A_POD], ids=["package", "pod"])
 def test_advice(site, prefix):
     first, second = open_shop(site)
@@ -66,9 +71,10 @@ def test_advice_on_files(site):
     second.write(MAP, "/ closed\n")
     obey(first, "An edit on lb2")
     await_status(first)
+    assert second.file(MAP).read_text() == "/ open\n"
     for text in "closed", "open":
         on(site.nodes, f"echo / {text} >{MAP}")
-        obey(first, "An edit on lb1")
+        commit(first)
         assert page(site) == text
         await_status(first)
 
@@ -76,7 +82,7 @@ def test_advice_on_files(site):
     on(site.nodes, f"cp {PEM} {outside}")
     on(first, f"sed -i 's|{PEM}|{outside}|' {HAPROXY_CFG}", "buoy apply")
     first.write(outside, certificate("renewed"), 0o600)
-    obey(first, "An edit on lb1")
+    commit(first)
     fails_over(site)
     shows(second, "curl -skv https://localhost", "CN=renewed")
 
