@@ -276,10 +276,14 @@ def test_format_number_follows_the_backup():
 
 
 def test_restore_names_an_error_and_goes_on():
+    """A backup has only committed files, so the error is a name that only the old machines knew."""
     site = Site()
     first, _ = site.nodes
-    first.shell(f"echo nonsense >>{HAPROXY_CFG}; buoy backup {BACKUP}")
+    for node in site.nodes:
+        node.shell("echo 192.0.2.1 office.test >>/etc/hosts")
+    first.shell(f"printf 'backend office\\n  acl office src office.test\\n' >>{HAPROXY_CFG} && buoy apply --yes "
+                f"&& buoy backup {BACKUP}")
     first, _ = site.replace(*site.nodes, backup_of=first)
     said = first.shell(RESTORE)
     assert f"this version refuses {HAPROXY_CFG}" in said and re.search(r"haproxy.cfg:\d+", said), said
-    assert "nonsense" in first.file(HAPROXY_CFG).read_text()
+    assert "office.test" in first.file(HAPROXY_CFG).read_text()
