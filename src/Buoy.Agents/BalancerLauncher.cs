@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Agents.Balancer;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
@@ -137,6 +138,35 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             .Select(static line => int.TryParse(line, CultureInfo.InvariantCulture, out int pid) ? pid : 0).Distinct()
             .Select(pid => BalancerProcess.Adopt(loop, options, pid, part, new BalancerOutput(options, resource)))
             .OfType<BalancerProcess>()];
+    }
+
+    /// <summary>
+    /// Finds a running process through the PID file. A probe also reads the PID files of a script agent, ignoring
+    /// extraconf, because that agent orders those arguments differently.
+    /// </summary>
+    public BalancerProcess? Find(string resource, AgentRequest request, HaproxyParameters p)
+    {
+        var named = Adopt(resource, p, [p.PidFile]);
+        bool isProbe = request is { Task: "monitor", IntervalMs: 0 };
+        List<BalancerProcess> outside = [];
+        if (named.Count == 0 && isProbe)
+        {
+            outside = Adopt(resource, p with { Extra = [] }, ExternalBalancer.PidFiles(resource, p.ConfFile));
+        }
+
+        BalancerProcess? found;
+        if (named is [var only])
+        {
+            found = only;
+        }
+        else
+        {
+            found = outside.Find(static o => ExternalBalancer.Is(o.Pid)
+                && ListenerWatch.WithWorkers(o.Pid).Any(Listens));
+        }
+
+        named.Concat(outside).Where(o => o != found).ToList().ForEach(static o => o.Dispose());
+        return found;
     }
 
     /// <summary>Whether a process has a TCP socket that listens.</summary>

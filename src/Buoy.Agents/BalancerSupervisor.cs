@@ -1,9 +1,7 @@
 using System.Globalization;
-using System.Security.Cryptography;
 using Buoy.Agents.Balancer;
 using Buoy.Agents.NodeHealth;
 using Buoy.Linux;
-using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Network.Floating;
 
@@ -24,33 +22,27 @@ internal sealed class BalancerSupervisor(
     : IDisposable
 {
     /// <summary>
-    /// How long the listening sockets of a dead balancer stay open and queue clients. After that, clients are refused.
-    /// </summary>
-    private const int HoldMs = 3000;
-
-    /// <summary>
     /// The time allowed for a soft stop. Connections that remain after it do not belong to a floating IP.
     /// </summary>
     private const int SoftMs = 10_000;
 
-    private const int FirstRetryMs = 200, LastRetryMs = 10_000;
+    private readonly HeldListeners _listeners = new(loop);
+    private readonly StandbyAttempts _standby = new();
+    private readonly StartIdentity _identity = new(options, resource);
     private readonly List<BalancerProcess> _older = [];
     private readonly List<Action> _afterLaunch = [];
     private BalancerProcess? _current, _launching;
-    private IReadOnlyList<int> _listeners = [];
-    private EventLoop.LoopTimer? _timer, _hold;
+    private EventLoop.LoopTimer? _timer;
     private (AgentRequest Request, HaproxyParameters Parameters)? _known;
 
     /// <summary>
-    /// Identifies the files from which the current process was started. It is empty for an adopted process.
+    /// The <see cref="StartIdentity"/> of the current process. It is empty for an adopted process.
     /// </summary>
     private string _files = "";
-    private string? _problem;
-    private long _neededAt, _retryAt;
+    private long _neededAt;
 
     /// <summary>When the started process last died or hung, and how long the last one took to listen.</summary>
     private long? _failedAt, _launchMs;
-    private int _retryMs = FirstRetryMs;
     private bool _isLeft, _isDisposed, _isNeeded, _replaces;
 
     /// <summary>
@@ -83,7 +75,7 @@ internal sealed class BalancerSupervisor(
     /// <summary>Whether a process listens and responds, regardless of whether the resource is started.</summary>
     public bool HasProcess => _current is { HangsForMs: null };
 
-    public IReadOnlyList<int> Listeners => _listeners;
+    public IReadOnlyList<int> Listeners => _listeners.Sockets;
 
     /// <summary>The reason why no balancer is ready on this node, or null if one is.</summary>
     public string? Obstacle
@@ -100,12 +92,12 @@ internal sealed class BalancerSupervisor(
                 return null;
             }
 
-            if (_problem is null)
+            if (_standby.Problem is null)
             {
                 return $"its balancer {resource} is not ready";
             }
 
-            return $"its balancer {resource} fails: {_problem}";
+            return $"its balancer {resource} fails: {_standby.Problem}";
         }
     }
 
@@ -116,9 +108,9 @@ internal sealed class BalancerSupervisor(
     {
         get
         {
-            if (Started is null && Demand.HasFlag(BalancerDemand.Standby))
+            if (Started is null && Needs.Demand.HasFlag(BalancerDemand.Standby))
             {
-                return _problem;
+                return _standby.Problem;
             }
 
             return null;
@@ -126,44 +118,17 @@ internal sealed class BalancerSupervisor(
     }
 
     /// <summary>Since when there has been a <see cref="StandbyError"/>, if there is one.</summary>
-    public DateTimeOffset FailsSince { get; private set; }
+    public DateTimeOffset FailsSince => _standby.FailsSince;
 
-    private BalancerDemand Demand
-    {
-        get
-        {
-            if (options.Addresses is not { } node)
-            {
-                return BalancerDemand.None;
-            }
-
-            return node.DemandOf(resource) | (NeedsTestStandby(node) ? BalancerDemand.Standby : BalancerDemand.None);
-        }
-    }
+    private BalancerNeeds Needs => field ??= new(options, resource, IsInDoubt);
 
     /// <summary>
     /// Whether new clients reach this node. Without a floating IP, that is the node where the resource is started.
     /// </summary>
-    private bool IsActive
-    {
-        get
-        {
-            if (options.Addresses is { } node)
-            {
-                var hosts = node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList();
-                if (hosts.Count > 0)
-                {
-                    return hosts.Exists(static h => h.AnswersArp);
-                }
-            }
-
-            return Started is not null;
-        }
-    }
+    private bool IsActive => Needs.GetsNewClients ?? Started is not null;
 
     /// <summary>Whether the floating IPs have moved away and only their draining connections are served here.</summary>
-    private bool OnlyDrains =>
-        Started is null && Demand.HasFlag(BalancerDemand.Keep) && options.Addresses?.IsReached(resource) == false;
+    private bool OnlyDrains => Started is null && Needs.HasOnlyDrains;
 
     private string WorkersFile => launcher.PathOf(resource, ".workers");
 
@@ -192,7 +157,7 @@ internal sealed class BalancerSupervisor(
             Tune(BalancerTuning.Read(request.Attributes));
         }
 
-        if (Started is null && Find(request, p) is { } found && Keep(found))
+        if (Started is null && launcher.Find(resource, request, p) is { } found && Keep(found))
         {
             options.Log(new AgentLogLine(resource, "monitor", false, $"took over balancer process {found.Pid}"));
             Adopt(found);
@@ -217,7 +182,7 @@ internal sealed class BalancerSupervisor(
         loop.Post(Reconcile);
         _watch ??= new ListenerWatch(loop,
             () => _current is null || _launching is not null ? [] : [.. Processes.Select(static o => o.Pid)],
-            () => _listeners, text => options.Log(new AgentLogLine(resource, "monitor", true, text)));
+            () => Listeners, text => options.Log(new AgentLogLine(resource, "monitor", true, text)));
         if (isFirst || request.Task == "monitor")
         {
             _watch.Poll();
@@ -253,35 +218,6 @@ internal sealed class BalancerSupervisor(
     }
 
     /// <summary>
-    /// Finds a running process through the PID file. A probe also reads the PID files of a script agent, ignoring
-    /// extraconf, because that agent orders those arguments differently.
-    /// </summary>
-    private BalancerProcess? Find(AgentRequest request, HaproxyParameters p)
-    {
-        var named = launcher.Adopt(resource, p, [p.PidFile]);
-        bool isProbe = request is { Task: "monitor", IntervalMs: 0 };
-        List<BalancerProcess> outside = [];
-        if (named.Count == 0 && isProbe)
-        {
-            outside = launcher.Adopt(resource, p with { Extra = [] }, ExternalBalancer.PidFiles(resource, p.ConfFile));
-        }
-
-        BalancerProcess? found;
-        if (named is [var only])
-        {
-            found = only;
-        }
-        else
-        {
-            found = outside.Find(static o => ExternalBalancer.Is(o.Pid)
-                && ListenerWatch.WithWorkers(o.Pid).Any(BalancerLauncher.Listens));
-        }
-
-        named.Concat(outside).Where(o => o != found).ToList().ForEach(static o => o.Dispose());
-        return found;
-    }
-
-    /// <summary>
     /// Starts the resource with the current files. A process that already listens with these files is reused.
     /// </summary>
     /// <param name="again">Whether to replace a running process in any case, as for a reload.</param>
@@ -290,7 +226,7 @@ internal sealed class BalancerSupervisor(
         var step = new OperationStep();
         AfterLaunch(step, end, () =>
         {
-            if (!again && !_isOutdated && _current is { HangsForMs: null } && HasFiles(p))
+            if (!again && !_isOutdated && _current is { HangsForMs: null } && _identity.IsCurrent(_files, p))
             {
                 Done(new Outcome(Ocf.Ok));
             }
@@ -328,8 +264,7 @@ internal sealed class BalancerSupervisor(
     private void Renew()
     {
         _isOutdated = true;
-        _retryAt = 0;
-        _retryMs = FirstRetryMs;
+        _standby.EndPause();
         Reconcile();
     }
 
@@ -345,7 +280,7 @@ internal sealed class BalancerSupervisor(
         {
             ReloadStandby();
             bool isTried = _launching is not null;
-            AfterLaunch(step, end, () => end(new Outcome(Ocf.NotRunning, isTried ? _problem ?? "" : "")));
+            AfterLaunch(step, end, () => end(new Outcome(Ocf.NotRunning, isTried ? _standby.Problem ?? "" : "")));
         });
         return step;
     }
@@ -400,7 +335,15 @@ internal sealed class BalancerSupervisor(
 
         // A hung process will be restarted, so its sockets stay open to queue clients until then.
         bool hangs = process.HangsForMs is not null;
-        CloseListeners(hangs ? HoldMs : 0);
+        if (hangs)
+        {
+            _listeners.CloseSoon();
+        }
+        else
+        {
+            _listeners.Close();
+        }
+
         _current = null;
         _older.ForEach(static o => o.Signal(ProcessControl.SigTerm));
         var kill = loop.Schedule(hangs ? 0 : request.TimeoutMs - Math.Min(2000, request.TimeoutMs / 2),
@@ -422,7 +365,7 @@ internal sealed class BalancerSupervisor(
     public IEnumerable<int> Leave()
     {
         InformProcesses();
-        _isLeft = Started is null && (_isLeft || Demand.HasFlag(BalancerDemand.Keep));
+        _isLeft = Started is null && (_isLeft || Needs.Demand.HasFlag(BalancerDemand.Keep));
         return _isLeft ? Processes.Select(static p => p.Pid) : [];
     }
 
@@ -464,7 +407,7 @@ internal sealed class BalancerSupervisor(
             return;
         }
 
-        var requirement = Demand;
+        var requirement = Needs.Demand;
         long now = EventLoop.Now;
         if (_isNeeded)
         {
@@ -477,14 +420,14 @@ internal sealed class BalancerSupervisor(
         bool isUnfit = _current is not { HangsForMs: null } || drainsWithOldFiles
             || ((_isOutdated || _files.Length == 0) && requirement == BalancerDemand.Standby);
         bool needsNext = drainsWithOldFiles || (requirement.HasFlag(BalancerDemand.Standby) && isUnfit);
-        if (needsNext && p.BinPath is null && now >= _retryAt)
+        if (needsNext && p.BinPath is null && now >= _standby.NotBefore)
         {
             Launch(request, p, isStandby: true, isReload: false, new OperationStep(), OnStandbyLaunched);
         }
         else if (requirement == BalancerDemand.None && _current is { } unneeded
             && now - _neededAt >= options.DrainPollMs)
         {
-            CloseListeners(0);
+            _listeners.Close();
             _current = null;
             Retire(unneeded);
             _older.ForEach(o => loop.Schedule(SoftMs, () => o.Signal(ProcessControl.SigTerm)));
@@ -496,7 +439,8 @@ internal sealed class BalancerSupervisor(
             bool needsTimer = requirement == BalancerDemand.Standby ? isUnfit : _current is not null || _isNeeded;
             if (needsTimer)
             {
-                long delayMs = isUnfit && _retryAt > now ? _retryAt - now : options.DrainPollMs / 10;
+                long pauseMs = _standby.NotBefore - now;
+                long delayMs = isUnfit && pauseMs > 0 ? pauseMs : options.DrainPollMs / 10;
                 _timer = loop.Schedule(delayMs, Reconcile);
             }
         }
@@ -509,7 +453,7 @@ internal sealed class BalancerSupervisor(
         _links?.Dispose();
         _watch?.Dispose();
         _timer?.Cancel();
-        CloseListeners(0);
+        _listeners.Close();
         bool ends = Started is null && !_isLeft;
         foreach (var process in Processes.Concat(_launching is null ? [] : [_launching]))
         {
@@ -564,31 +508,16 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>
-    /// Returns true if a standby should run to test this node after a failed start. The failure bans the node, and the
-    /// cluster attempts no other start while clients are served. A standby that starts shows that the cause is gone.
-    /// </summary>
-    private bool NeedsTestStandby(AddressNode node) => IsInDoubt() && !node.IsReached(resource)
-        && node.Plans.Any(p => p.Value.Balancer == resource && p.Value.HasStandby && node.ServerOf(p.Key) is not null);
-
     private void OnStandbyLaunched(Outcome outcome)
     {
         bool succeeded = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
         string? problem = succeeded ? null : outcome.Reason;
-        if (problem is not null && problem != _problem)
+        if (problem is not null && problem != _standby.Problem)
         {
             options.Log(new AgentLogLine(resource, "standby", true, $"the standby balancer does not start: {problem}"));
         }
 
-        if (_problem is null)
-        {
-            FailsSince = DateTimeOffset.UtcNow;
-        }
-
-        // The pause also applies after a success, so that a process that keeps dying is not restarted in a tight loop.
-        _problem = problem;
-        _retryAt = EventLoop.Now + _retryMs;
-        _retryMs = succeeded ? FirstRetryMs : Math.Min(2 * _retryMs, LastRetryMs);
+        _standby.NoteStart(problem);
         if (succeeded)
         {
             StandbyStarted();
@@ -601,19 +530,15 @@ internal sealed class BalancerSupervisor(
     /// </summary>
     private int StartLimitMs(AgentRequest request)
     {
-        bool hasJustFailed = EventLoop.Now - _failedAt < HoldMs;
+        bool hasJustFailed = EventLoop.Now - _failedAt < HeldListeners.HoldMs;
         bool isStartWithoutProcess = _current is null && request.Task == "start";
-        if (hasJustFailed && isStartWithoutProcess && _launchMs is { } before && HasReadyPeer())
+        if (hasJustFailed && isStartWithoutProcess && _launchMs is { } before && Needs.HasReadyPeer)
         {
-            return (int)Math.Min(request.TimeoutMs, HoldMs + (5 * before));
+            return (int)Math.Min(request.TimeoutMs, HeldListeners.HoldMs + (5 * before));
         }
 
         return request.TimeoutMs;
     }
-
-    private bool HasReadyPeer() => options.Addresses is { } node
-        && node.Hosts.Where(h => node.BalancerOf(h.Resource) == resource).SelectMany(static h => h.Peers)
-            .Any(static p => p is { IsInView: true, Details.Outlook: { Ms: > 0, Obstacle: null } });
 
     private void AfterLaunch(OperationStep step, Action<Outcome> end, Action action)
     {
@@ -637,12 +562,12 @@ internal sealed class BalancerSupervisor(
         AgentRequest request, HaproxyParameters p, bool isStandby, bool isReload, OperationStep step,
         Action<Outcome> end)
     {
-        string files = HasRevision(p) ? Arguments(p) : $"{Arguments(p)}{Files(p)}";
+        string files = _identity.Of(p);
         long began = EventLoop.Now;
         bool inherits = _current is { HangsForMs: null } && !RunsOutside;
         bool wasOutdated = _isOutdated;
         _isOutdated = false;
-        IReadOnlyList<int> listeners = inherits ? [] : _listeners;
+        IReadOnlyList<int> listeners = inherits ? [] : Listeners;
         int? replica = p.BinPath is null ? _links?.Open(isReload) : null;
         var settings = new LaunchSettings(isStandby, inherits, listeners, replica);
         _launching = launcher.Launch(request, p, settings, step, outcome =>
@@ -665,7 +590,7 @@ internal sealed class BalancerSupervisor(
             }
             else if (_current is null)
             {
-                CloseListeners(0);
+                _listeners.Close();
             }
 
             end(outcome);
@@ -692,8 +617,7 @@ internal sealed class BalancerSupervisor(
     {
         if (process == _current)
         {
-            CloseListeners(0);
-            _listeners = process.TakeListeners();
+            _listeners.TakeFrom(process);
             _links?.Adopt(process.Replicate);
             Reconcile();
         }
@@ -705,9 +629,8 @@ internal sealed class BalancerSupervisor(
         var former = _current;
         _current = process;
         _files = files;
-        _problem = null;
-        CloseListeners(0);
-        _listeners = process.TakeListeners();
+        _standby.NoteListening();
+        _listeners.TakeFrom(process);
         process.BecameReady += () => OnAttached(process);
         process.ReloadRequested += () =>
         {
@@ -717,7 +640,13 @@ internal sealed class BalancerSupervisor(
             }
         };
         process.HangChanged += hangs => OnHang(process, hangs);
-        process.StoppedListening += () => CloseListeners(process == _current ? 0 : null);
+        process.StoppedListening += () =>
+        {
+            if (process == _current)
+            {
+                _listeners.Close();
+            }
+        };
         process.Ended += words => OnEnded(process, words);
         if (former is not null)
         {
@@ -746,7 +675,7 @@ internal sealed class BalancerSupervisor(
         if (process == _current)
         {
             _current = null;
-            CloseListeners(HoldMs);
+            _listeners.CloseSoon();
             if (wasStarted)
             {
                 _failedAt = EventLoop.Now;
@@ -782,81 +711,6 @@ internal sealed class BalancerSupervisor(
     public static Outcome Hanging(BalancerProcess process) =>
         new(Ocf.Error, $"balancer hangs (no heartbeat for {process.HangsForMs} ms)");
 
-    /// <param name="afterMs">The delay before they are closed, or null to leave them open.</param>
-    private void CloseListeners(int? afterMs)
-    {
-        if (afterMs is not { } ms)
-        {
-            return;
-        }
-
-        _hold?.Cancel();
-        if (ms > 0)
-        {
-            _hold = loop.Schedule(ms, () => CloseListeners(0));
-            return;
-        }
-
-        foreach (int listener in _listeners)
-        {
-            ProcessControl.Close(listener);
-        }
-
-        _listeners = [];
-    }
-
-    private bool HasRevision(HaproxyParameters p) =>
-        p.BinPath is null && options.Balancers?.Served?.IndexOf(resource) is not null;
-
-    /// <summary>Whether the current process has what a start would load. Only a reload changes a revision.</summary>
-    private bool HasFiles(HaproxyParameters p)
-    {
-        if (HasRevision(p))
-        {
-            return _files.StartsWith(Arguments(p), StringComparison.Ordinal);
-        }
-
-        return Files(p) is [_, ..] digest && _files == $"{Arguments(p)}{digest}";
-    }
-
-    private static string Arguments(HaproxyParameters p) =>
-        $"{p.BinPath}\0{string.Join('\0', p.FileArguments())}\n";
-
     private void WriteList() => launcher.WriteList(
         resource, WorkersFile, [.. Processes.Select(static p => p.Pid.ToString(CultureInfo.InvariantCulture))]);
-
-    /// <summary>
-    /// Returns a digest of the arguments and of the files that they name, or an empty string if a file cannot be read.
-    /// </summary>
-    private static string Files(HaproxyParameters p)
-    {
-        try
-        {
-            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            foreach (string word in (string[])[p.BinPath ?? "", .. p.FileArguments()])
-            {
-                hash.AppendData(System.Text.Encoding.UTF8.GetBytes(word + "\0"));
-                foreach (string file in FilesAt(word))
-                {
-                    hash.AppendData(InputFile.ReadBytes(file));
-                }
-            }
-
-            return Convert.ToHexString(hash.GetHashAndReset());
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return "";
-        }
-    }
-
-    private static string[] FilesAt(string path)
-    {
-        if (Directory.Exists(path))
-        {
-            return [.. Directory.GetFiles(path).Order(StringComparer.Ordinal)];
-        }
-
-        return File.Exists(path) ? [path] : [];
-    }
 }
