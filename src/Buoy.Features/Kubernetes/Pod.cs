@@ -22,7 +22,12 @@ internal static class Pod
     private const int RetryMs = 3000, KeyPollMs = 1000, MetricsRetryMs = 30_000;
 
     private static string s_differing = "";
-    private static bool s_isNew;
+    private static bool s_isNew, s_hasWrittenFiles;
+
+    /// <summary>
+    /// Whether this daemon's files come from outside at each start: in the image, or wherever <see cref="Run"/> runs.
+    /// </summary>
+    public static bool GetsFilesAtStart => s_hasWrittenFiles || ControlPaths.IsPod;
 
     /// <summary>
     /// Whether this is a pod whose files were generated from the manifest. The image can also run with an operator's
@@ -66,6 +71,7 @@ internal static class Pod
         key.Derive(secretPath);
         NodeFiles.Write(NodeFiles.Key, key.Current, NodeFiles.Secret);
         Array.ForEach(files, static f => NodeFiles.Write(f.Path, Encoding.UTF8.GetBytes(f.Text)));
+        s_hasWrittenFiles = true;
         if (key.Next is not null)
         {
             Report("the service-account key, or the file of --key, has changed. The cluster's key follows when the "

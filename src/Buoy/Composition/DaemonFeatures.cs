@@ -10,6 +10,7 @@ using Buoy.Features.Apply;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Draining;
 using Buoy.Features.Evidence;
+using Buoy.Features.Kubernetes;
 using Buoy.Features.Probes;
 using Buoy.Features.Protection;
 using Buoy.Features.Quic;
@@ -41,7 +42,7 @@ internal sealed record DaemonFeatures(
         var replica = new ReplicaHost(loop, daemon.Engine, Balancers.Hub, daemon.Send);
         Balancers.Served = ServedTrees.In(daemon.StateDirectory);
         var sharing = loop.Try(FaultReport.Files,
-            () => new SharingHost(daemon, Balancers, new DaemonTrials(daemon.Call), Writable));
+            () => new SharingHost(daemon, Balancers, new DaemonTrials(daemon.Call), Writable, Pod.GetsFilesAtStart));
         var probes = new ProbeHost(loop, daemon.Engine.LocalNodeId, daemon.Controller, daemon.Send, daemon.Logger)
         {
             NodeAddresses = new NodeAddresses(daemon.Engine, daemon.ReportedAddresses).All,

@@ -47,8 +47,10 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     private IReadOnlyList<ViewMember> _members = [];
 
     /// <param name="writable">The files and directories in which an apply may write, besides the balancers'.</param>
+    /// <param name="startsFromDisk">See <see cref="ApplyServices.StartsFromDisk"/>.</param>
     public SharingHost(
-        DaemonContext daemon, BalancerContext balancers, IApplyTrial trial, IReadOnlyList<string> writable)
+        DaemonContext daemon, BalancerContext balancers, IApplyTrial trial, IReadOnlyList<string> writable,
+        bool startsFromDisk)
     {
         _daemon = daemon;
         _loop = daemon.Loop;
@@ -84,7 +86,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             LogWrite = text => _worker.Post(() => Log.Installed(daemon.Logger, text)),
             Prune = () => _keeper!.Prune(),
             IsRingEncrypted = () => _engine.IsEncrypted,
-            StartsFromDisk = ControlPaths.IsPod,
+            StartsFromDisk = startsFromDisk,
         };
         _comparison =
             new FileComparison(_services) { Looked = (setup, edits) => RecorderOf(setup).Observe(setup, edits) };
