@@ -34,7 +34,8 @@ internal sealed class InventoryReporter(ControlPlane plane)
            group server by (server.Proxy, server.Host, server.Port) into same
            let sharesName = same.Skip(1).Any()
            from server in same
-           let isDnsSlot = server is { IsName: true, Resolvers: not null } && (sharesName || server.Host is ['_', ..])
+           let isFilledLater = server.Resolvers is not null || server.InitAddr.Contains("none")
+           let isDnsSlot = server.IsName && isFilledLater && (sharesName || server.Host is ['_', ..])
            select new ServerLine(
                $"{config.Proxies[server.Proxy].Name}/{server.Name}", server.LineDigest, !server.Disabled && !isDnsSlot),
     ];
