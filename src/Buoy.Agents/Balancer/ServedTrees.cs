@@ -17,7 +17,7 @@ public sealed class ServedTrees(string directory)
 {
     public const string IndexEnd = ".tree";
 
-    private const string PointerStart = "at.";
+    private const string PointerStart = "at.", NamesFile = "names-1";
 
     private readonly ConcurrentDictionary<string, ServedPointer?> _pointers = [];
 
@@ -46,6 +46,7 @@ public sealed class ServedTrees(string directory)
     /// <summary>Makes a process that starts with this environment load the resource's tree, if it has one.</summary>
     public void Use(string resource, IDictionary<string, string> environment)
     {
+        environment[ReferencedFiles.NamesVariable] = Path.Combine(DirectoryOf(resource), NamesFile);
         if (IndexOf(resource) is { } index)
         {
             environment[ReferencedFiles.StagingVariable] = index;

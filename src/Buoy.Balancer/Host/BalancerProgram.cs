@@ -253,6 +253,8 @@ public static class BalancerProgram
             OnlyIpv4 = line.OnlyIpv4, RefusesDamagedPem = DamagedPemPolicy.Refuses(line, role),
             MasterWorker = line.MasterWorker || role is not null,
             SurvivesMistakes = IsRunByCluster && !replacesWorker,
+            KnownNames = Environment.GetEnvironmentVariable(ReferencedFiles.NamesVariable) is { } names
+                ? new(names) : null,
 
             // The master does not apply setenv: all later workers would inherit its variables, even after they are
             // removed from the configuration.

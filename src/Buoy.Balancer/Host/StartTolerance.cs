@@ -11,7 +11,8 @@ namespace Buoy.Balancer.Host;
 /// Decides which names and <c>bind</c> addresses may be missing. A cluster's start does without any of them, because a
 /// revision must always start. The check of a commit does without the servers' names and the addresses that the served
 /// revision has too, so that they block no other change. A name in a rule must resolve there, or a moment without DNS
-/// would change what the rule does. Every other run does without none, as HAProxy.
+/// would change what the rule does. For that reason a start gives a name in an ACL its last address, and fails if it
+/// has never had one here. Every other run does without none, as HAProxy.
 /// </summary>
 /// <param name="isCheckOfCommit">Whether what is new must exist.</param>
 /// <param name="servedTree">The tree with the files of the served revision, or null if there is none.</param>
@@ -41,6 +42,11 @@ internal sealed class StartTolerance(
     /// <summary>Adds a message for each name that the load has not found, and fails if one must exist.</summary>
     public LoadResult Judge(LoadResult loaded)
     {
+        if (loaded.Config is not null)
+        {
+            options.KnownNames?.Save();
+        }
+
         if (loaded.MissingNames.Count == 0)
         {
             return loaded;
@@ -88,11 +94,12 @@ internal sealed class StartTolerance(
     private Diagnostic MessageFor(string name, SourcePlace place)
     {
         string text = $"config : parsing [{place}] : could not resolve address '{name}'";
-        if (!ToleratesAll)
+        if (!ToleratesAll || options.KnownNames?.Unknown.Contains(name) == true)
         {
             return new(Severity.Alert, $"{text}.");
         }
 
-        return new(Severity.Warning, $"{text}, so it stands for no host until the next reload.") { Advisory = true };
+        string meaning = options.KnownNames?.AddressOf(name) is { } last ? $"{last} in ACLs" : "no host";
+        return new(Severity.Warning, $"{text}, so it stands for {meaning} until the next reload.") { Advisory = true };
     }
 }

@@ -9,7 +9,8 @@ namespace Buoy.Balancer.Language;
 /// must start whatever has happened to DNS since its commit.
 /// </summary>
 /// <param name="place">Returns the line that is being read.</param>
-internal sealed class VanishedNames(Func<SourcePlace> place)
+/// <param name="known">Null if the load is not that of a revision that serves on this node.</param>
+internal sealed class VanishedNames(Func<SourcePlace> place, KnownNames? known)
 {
     /// <summary>
     /// How long a start waits for the C library, in milliseconds. That outlasts the 5 s after which it asks its second
@@ -50,6 +51,18 @@ internal sealed class VanishedNames(Func<SourcePlace> place)
 
         Missing.Add((name, place()));
         return [family == AddressFamily.InterNetworkV6 ? NowhereInIpv6 : Nowhere];
+    }
+
+    /// <summary>Returns the address for a name in an ACL, given what <see cref="Resolve"/> has found.</summary>
+    public IPAddress ForPattern(string name, IPAddress found)
+    {
+        if (IsStandIn(found))
+        {
+            return known?.Recall(name) ?? found;
+        }
+
+        known?.Note(name, found);
+        return found;
     }
 
     private static IPAddress[] OrNone(Func<IPAddress[]> lookup)

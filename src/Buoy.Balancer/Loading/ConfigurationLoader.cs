@@ -89,7 +89,7 @@ public sealed class ConfigurationLoader
     private LoadResult LoadWithinLimits(IReadOnlyList<string> paths, LoadOptions options)
     {
         ReferencedFiles.Refused = Refuse;
-        var names = new VanishedNames(() => _context.Place);
+        var names = new VanishedNames(() => _context.Place, options.KnownNames);
         NameLookup.Vanished = options.SurvivesMissingNames ? names : null;
         try
         {

@@ -80,6 +80,9 @@ public sealed record LoadOptions
     /// </summary>
     public bool SurvivesMissingNames { get; init; }
 
+    /// <summary>Gives such a name in an ACL its last address.</summary>
+    public Language.KnownNames? KnownNames { get; init; }
+
     /// <summary><c>-dD</c>: whether diagnostic warnings are printed.</summary>
     public bool Diagnosing { get; init; }
 }

@@ -16,6 +16,9 @@ public static class ReferencedFiles
     /// <summary>Gives a check the tree that serves now.</summary>
     public const string ServedVariable = "BUOY_SERVED_TREE";
 
+    /// <summary>The file in which a balancer keeps the last addresses of the names in its ACLs.</summary>
+    public const string NamesVariable = "BUOY_KNOWN_NAMES";
+
     [ThreadStatic]
     private static FileList? _list;
 

@@ -40,6 +40,21 @@ public sealed class StartToleranceTests : IDisposable
     }
 
     [Fact]
+    public void NameInAnAcl_ThatHasGone_KeepsItsLastAddress_AndStopsAStartWithoutOne()
+    {
+        const string Line = "http-request deny if { src localhost NAME }";
+        string names = _scratch["store/resource/names"];
+        Assert.Null(Load(Tolerance(Line, names: names)));
+        Assert.Equal(["localhost 127.0.0.1"], File.ReadAllLines(names));
+        Assert.Equal(FilePermissions.UserBits, File.GetUnixFileMode(_scratch["store"]));
+
+        File.AppendAllText(names, $"{Gone} 192.0.2.7\n");
+        Assert.Contains(Load(Tolerance(Line, names: names))!,
+            static d => d.Text.Contains("stands for 192.0.2.7", StringComparison.Ordinal));
+        Assert.NotNull(Load(Tolerance("log NAME:514 local0", names: _scratch["none"])));
+    }
+
+    [Fact]
     public void Address_ThatIsMistyped_StaysAnError() => Assert.Null(Load(Tolerance("acl a src 10.0.0.1/33")));
 
     [Fact]
@@ -81,7 +96,7 @@ public sealed class StartToleranceTests : IDisposable
     }
 
     private StartTolerance Tolerance(
-        string line, bool isRunByCluster = true, bool isCommit = false, string? served = null)
+        string line, bool isRunByCluster = true, bool isCommit = false, string? served = null, string? names = null)
     {
         string file = _scratch["cfg"];
         string? tree = served is null ? null : _scratch["served"];
@@ -93,6 +108,7 @@ public sealed class StartToleranceTests : IDisposable
             File.WriteAllBytes(tree!, new FileTree(entries).ToBytes(tree!));
         }
 
-        return new(isRunByCluster, isCommit, tree, [file], new LoadOptions { RefusesDamagedPem = isCommit });
+        var options = new LoadOptions { RefusesDamagedPem = isCommit, KnownNames = names is null ? null : new(names) };
+        return new(isRunByCluster, isCommit, tree, [file], options);
     }
 }

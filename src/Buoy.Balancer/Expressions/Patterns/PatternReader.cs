@@ -310,7 +310,8 @@ internal static class PatternReader
         {
             foreach (var a in NameLookup.Resolve(host, AddressFamily.InterNetwork))
             {
-                return BinaryPrimitives.ReadUInt32BigEndian(a.GetAddressBytes());
+                var address = NameLookup.Vanished?.ForPattern(host, a) ?? a;
+                return BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes());
             }
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
