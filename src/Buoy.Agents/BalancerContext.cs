@@ -11,6 +11,7 @@ namespace Buoy.Agents;
 public sealed class BalancerContext
 {
     private readonly SortedDictionary<string, BalancerSetup> _setups = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _withOtherProgram = [];
     private readonly Dictionary<string, BalancerRoster> _rosters = [];
 
     /// <summary>Raised when <see cref="Probes"/> may have changed.</summary>
@@ -26,6 +27,9 @@ public sealed class BalancerContext
 
     /// <summary>The built-in balancer's resources for which this node has received an operation.</summary>
     public IReadOnlyCollection<BalancerSetup> Setups => _setups.Values;
+
+    /// <summary>The resources whose last operation on this node named another program in <c>binpath</c>.</summary>
+    public IReadOnlyCollection<string> WithOtherProgram => _withOtherProgram;
 
     /// <summary>
     /// The addresses named by the <c>source</c> keyword. None is ever removed, because an older process may still use
@@ -102,13 +106,18 @@ public sealed class BalancerContext
     /// <summary>Sends <see cref="Probes"/> to each process whose copy is out of date.</summary>
     public void ShareProbes() => ProbesChanged?.Invoke();
 
+    /// <param name="setup">Null if another program runs the resource.</param>
     internal void SetSetup(string resource, BalancerSetup? setup)
     {
-        _setups.Remove(resource);
-        if (setup is not null)
+        if (setup is null)
         {
-            _ = _setups.TryAdd(resource, setup);
+            _setups.Remove(resource);
+            _withOtherProgram.Add(resource);
+            return;
         }
+
+        _setups[resource] = setup;
+        _withOtherProgram.Remove(resource);
     }
 }
 

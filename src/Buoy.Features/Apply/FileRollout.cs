@@ -64,7 +64,7 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
     /// <summary>Called at each change of the journal, and once a second.</summary>
     public void Follow(BalancerSetup setup)
     {
-        if (_isBusy || services.Hub.IsCatchingUp || _log.Head is not { } head)
+        if (_isBusy || services.Hub.IsCatchingUp || _log.Head is not { HasLapsed: false } head)
         {
             return;
         }

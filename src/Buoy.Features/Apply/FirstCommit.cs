@@ -74,7 +74,7 @@ internal sealed class FirstCommit(ApplyServices services, FileRollout rollout, s
 
         var result = _log.ResultOf(services.Hub.Self);
         bool hasNewManifest = services.StartsFromDisk && result?.Own is [_, ..] && IsOlderThanDaemon(head);
-        bool differs = head.Configuration != setup.ConfigurationKey || hasNewManifest;
+        bool differs = head.HasLapsed || head.Configuration != setup.ConfigurationKey || hasNewManifest;
         return differs && result is not null && facts() is { OpenRun: null, Rival: null };
     }
 

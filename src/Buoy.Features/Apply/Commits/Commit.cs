@@ -21,6 +21,9 @@ internal sealed record Commit(long Id, uint Node, string Version, string Content
     /// <summary>It only records what a start has loaded. Each node keeps the files that it has.</summary>
     public bool IsStart { get; init; }
 
+    /// <summary>Another program serves from the disk, so no node has a tree until a start records one.</summary>
+    public bool HasLapsed { get; init; }
+
     /// <summary>The files and directories that the balancer gets with <c>-f</c>.</summary>
     public string? Configuration { get; init; }
 

@@ -62,6 +62,10 @@ internal sealed class NextCommit(ApplyFacts facts, uint self)
         return Make(Unchanged(_head!.Version, _head.Content), history, _head.Revisions) with { Run = run };
     }
 
+    /// <inheritdoc cref="Commit.HasLapsed"/>
+    public Commit Lapse() =>
+        Make(Unchanged(_head!.Version, _head.Content), History, _head.Revisions) with { HasLapsed = true };
+
     /// <param name="merged">The rival whose merge has failed before it was committed.</param>
     public Commit Back(ApplyRun run, WayBack way, Commit? merged = null)
     {

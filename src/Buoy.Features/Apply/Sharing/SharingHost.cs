@@ -41,6 +41,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     private readonly FileConflicts _conflicts;
     private readonly StoreKeeper _keeper;
     private readonly HeldServers _held;
+    private readonly OtherPrograms _otherPrograms;
     private readonly Dictionary<string, RuntimeRecorder> _recorders = [];
     private readonly FailureOnsets _failures = new();
     private readonly Dictionary<string, ApplyHost> _applies = [];
@@ -92,6 +93,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             new FileComparison(_services) { Looked = (setup, edits) => RecorderOf(setup).Observe(setup, edits) };
         _keeper = new StoreKeeper(_services, HostOf);
         _held = new HeldServers(_services, () => Setups);
+        _otherPrograms = new OtherPrograms(_services);
         _conflicts =
             new FileConflicts(_services, () => Setups.Select(s => (s.Name, _services.LogOf(s.Name).Facts([]))));
         _steps = new FileSteps(_services, daemon, trial)
@@ -178,7 +180,8 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     /// <summary>A passive node runs no operation that would tell it of another conffile.</summary>
     private BalancerSetup WithPresentFiles(BalancerSetup setup)
     {
-        if (_services.IsStarted(setup) || _services.LogOf(setup.Name).Head?.Configuration is not { } key)
+        var head = _services.LogOf(setup.Name).Head;
+        if (_services.IsStarted(setup) || head is not { HasLapsed: false, Configuration: { } key })
         {
             return setup;
         }
@@ -498,6 +501,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         NoteFailures();
         var setups = Setups;
         _keeper.Observe(_controller.Cib, setups, Cluster());
+        _otherPrograms.Observe(setups);
         foreach (var setup in setups)
         {
             _comparison.Look(setup, LocalFilesOf(setup));
