@@ -65,6 +65,12 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
     private FileResponse Stage()
     {
         var version = services.Store.Open(request.Version!);
+        if (request.How is RevisionCause.Undo or RevisionCause.Return && ConfigurationOutside(version) is { } path)
+        {
+            string error = $"that revision lacks {path}, which the balancer loads now. Set conffile or extraconf back";
+            return response with { Error = error };
+        }
+
         var tree = Ready(version) ?? Build(version);
         var before = _served?.Files ?? FileTree.Empty;
         Changed = _served is null || tree.Files.ChangedSince(before).Any() ? tree : null;
@@ -84,6 +90,11 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
         return request.How is RevisionCause.Apply or RevisionCause.Undo or RevisionCause.Return
             ? WithDisk(version, before, tree.Files) : response;
     }
+
+    /// <summary>A revision from before a change of the resource's parameters cannot take that change back.</summary>
+    private string? ConfigurationOutside(FileSet version) => builder.Setup.Configuration
+        .Where(path => _served?.Files[path] is { Kind: TreeKind.File, IsOwn: false })
+        .Except(version.Items.Select(static item => item.Path)).FirstOrDefault();
 
     /// <summary>Only an apply is refused for a disk that it could not write.</summary>
     private FileResponse WithDisk(FileSet version, FileTree before, FileTree after)
