@@ -165,7 +165,8 @@ internal static class RingUpgrade
     private static HashSet<IPAddress> Resolve(IEnumerable<string> hosts) =>
         [.. hosts.SelectMany(ExistingCluster.Resolve).Select(static a => new IPAddress(a.GetAddressBytes()))];
 
-    private static MembershipReport? AskDaemon()
+    /// <summary>Returns null if no daemon responds.</summary>
+    public static MembershipReport? AskDaemon()
     {
         using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
         try

@@ -144,7 +144,12 @@ internal static class UpgradeCheck
         }
 
         string? refusal = Check($"resource {resource.Id}", start);
-        if (refusal is null || revision.Index is null)
+        if (refusal is null)
+        {
+            return FilesUpgrade.Obstacle(resource.Id, revision);
+        }
+
+        if (revision.Index is null)
         {
             return refusal;
         }

@@ -13,7 +13,7 @@ from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, issue
 from lab.slips.scene import Scene, is_stopped
 from lab.slips.setups import PEM, WEB
-from lab.stack import HAPROXY_CFG, RELEASES, release
+from lab.stack import HAPROXY_CFG, RELEASES, release, runtime
 from lab.system import each, now, require
 
 DENY, WITHOUT_REVISIONS = WEB + "  http-request deny\n", "bc45cb08"
@@ -353,3 +353,45 @@ def test_revisions_beside_the_last_release(scene):
     restart_with(nodes[0], current)
     nodes[0].shell("buoy apply --undo")
     assert all_have(scene, HAPROXY_CFG, changed(31))
+
+
+@pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
+def test_upgrade_is_refused_if_it_would_change_what_is_loaded(scene):
+    def check(node):
+        return node.attempt("/usr/bin/buoy-next check --upgrade")
+
+    def await_check(node, code, text=""):
+        require(30, lambda: (found := check(node))[0] == code and text in found[1], f"{node.name}: {code}, {text}", 1)
+
+    nodes, listed = scene.add(), "/etc/haproxy/job.map"
+    scene.write("/usr/bin/buoy-next", current := nodes[0].file("/usr/bin/buoy").read_bytes(), 0o755)
+    scene.write("/usr/bin/buoy", release(RELEASES[-1]).read_bytes(), 0o755)
+    scene.write(listed, "k 0\n")
+    cfg = f"{WEB}  http-response set-header x-job %[str(k),map({listed})]\n"
+    active, passive = setups.web(scene, cfg)
+    require(30, lambda: revisions(active), "a revision is recorded")
+
+    # A draft is no obstacle.
+    for node in nodes:
+        node.write(HAPROXY_CFG, cfg + "  http-request deny\n")
+        node.write(listed, "k 1\n")
+    for node in nodes:
+        await_check(node, 0)
+    scene.write(HAPROXY_CFG, cfg)
+    runtime(active, f"set map {listed} k 1")
+    await_check(active, 1, "buoy reload")
+    active.shell("buoy reload")
+    await_check(active, 0)
+
+    passive.write(HAPROXY_CFG, cfg + "  http-response set-header x-own 1\n")
+    for node in nodes:
+        await_check(node, 1, "local-files")
+    active.shell(re.search("crm resource meta .*", check(active)[1])[0])
+    for node in passive, active:
+        await_check(node, 0)
+        node.write("/usr/bin/buoy", current, 0o755)
+        node.shell("systemctl restart buoy")
+        scene.await_ok()
+    for node in nodes:
+        headers = node.shell(f"curl -skD- --noproxy '*' -o/dev/null https://{scene.addresses[node]}/")
+        assert "x-job: 1" in headers and ("x-own" in headers) == (node is passive), headers

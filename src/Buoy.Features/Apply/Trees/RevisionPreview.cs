@@ -3,6 +3,7 @@ using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
+using Buoy.Linux.Processes;
 using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Trees;
@@ -31,9 +32,13 @@ internal sealed class RevisionPreview : IDisposable
             string directory = _scratch.FullName;
             var trees = new TreeStore(ServedTrees.In(directory), new FileStore(directory), directory);
             var local = new LocalFiles(balancer.Meta(LocalFiles.Attribute) ?? "", FilePaths.Parent(arguments[1]));
-            var builder =
-                new TreeBuilder(new BalancerSetup(balancer.Id, [], arguments, ""), local, trees, new(directory));
-            Index = trees.Scratch(EarlierStore.Lay(builder, store.Open(version)));
+            var setup = new BalancerSetup(balancer.Id, [CurrentProgram.Path, "balancer"], arguments, "");
+            TreeBuilder NewBuilder() => new(setup, local, trees, new(directory));
+            var files = store.Open(version);
+            var tree = trees.Save(balancer.Id, EarlierStore.Lay(NewBuilder(), files));
+            trees.Pointers[balancer.Id] = new ServedPointer(0, tree.Name);
+            Index = trees.Pointers.IndexOf(balancer.Id);
+            Earlier = (NewBuilder(), files);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {
@@ -43,6 +48,11 @@ internal sealed class RevisionPreview : IDisposable
 
     /// <summary>The index of a tree. Null if the balancer would load the disk.</summary>
     public string? Index { get; }
+
+    /// <summary>
+    /// The last revision of a release without commits, and a builder that serves it. Null once a node has adopted it.
+    /// </summary>
+    public (TreeBuilder Builder, FileSet Files)? Earlier { get; }
 
     public void Dispose() => _scratch.Delete(recursive: true);
 }
