@@ -77,6 +77,9 @@ public sealed record ReloadResult(string Resource, int Rc, string Reason, string
 {
     /// <summary>What a commit has printed. Null if there was none.</summary>
     public string? Output { get; init; }
+
+    /// <summary>The files are good, and the reload on another node will commit them.</summary>
+    public bool IsPostponed { get; init; }
 }
 
 /// <summary>

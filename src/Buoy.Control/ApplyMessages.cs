@@ -59,6 +59,9 @@ public sealed record ApplyEnd(string? Error = null)
     /// <summary>A reload has found nothing to commit.</summary>
     public bool IsIdle { get; init; }
 
+    /// <summary>A reload has left its files to the reload on a node that still lacks one of them.</summary>
+    public bool IsPostponed { get; init; }
+
     /// <summary>A node does not know the resource yet. That ends when the cluster has probed it there.</summary>
     public bool MayRetry { get; init; }
 

@@ -124,6 +124,17 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>That check refuses the files that the node has now as well.</summary>
     public bool WasInvalid { get; init; }
 
+    /// <summary>After a stage: the files that the node loads and that no commit carries, such as its local ones.
+    /// </summary>
+    public IReadOnlyList<string>? Unshared { get; init; }
+
+    /// <summary>After a stage that has failed: the files that the check has missed, and that the version lacks.
+    /// </summary>
+    public IReadOnlyList<string>? Missing { get; init; }
+
+    /// <summary>The error is that the node lacks a key, which a ring without a cipher does not carry.</summary>
+    public bool LacksKey { get; init; }
+
     /// <summary>After a stage on an active node: a sentence for each name that loses its valid certificate.</summary>
     public IReadOnlyList<string>? LostCertificates { get; init; }
 

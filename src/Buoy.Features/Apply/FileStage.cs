@@ -48,13 +48,14 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
         catch (InvalidFilesException) when (builder.KeptKeys is [_, ..] keys)
         {
             // The files may be good. A tool that goes from node to node has yet to bring the key.
-            return response with { Error = $"it lacks {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}" };
+            string error = $"it lacks {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}";
+            return response with { Error = error, LacksKey = true };
         }
         catch (InvalidFilesException e)
         {
             bool wasInvalid = response.IsPassive == true && _served is not null
                 && builder.Check(_served.Files, CheckTerms.Lenient).Problem is not null;
-            return response with { Error = e.Message, IsInvalid = true, WasInvalid = wasInvalid };
+            return response with { Error = e.Message, IsInvalid = true, WasInvalid = wasInvalid, Missing = e.Missing };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -80,9 +81,11 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
             warnings.Add($"{response.Node} keeps its {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}");
         }
 
+        var unshared = tree.Files.Entries.Where(static entry => entry.Value is { IsOwn: true, Kind: TreeKind.File });
         response = response with
         {
             Tree = tree.Name,
+            Unshared = [.. unshared.Select(static entry => entry.Key)],
             IsCurrent = Changed is null && IsSettled,
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,

@@ -213,6 +213,7 @@ internal sealed class ReloadHost(
 
     private static string Describe(ReloadResult r) => r.Rc switch
     {
+        Ok when r.IsPostponed => $"{r.Resource} keeps its previous configuration until then",
         Ok => $"{r.Resource} has loaded its configuration",
         NotRunning when r.Reason.Length > 0 => $"{r.Resource} does not run here",
         NotRunning => $"{r.Resource} does not run here; its configuration is good",

@@ -367,6 +367,13 @@ internal sealed class ApplyQueue(uint self)
 
         bool isKnown = pending.HasConsent(facts);
         Print(pending, isKnown ? "" : stage.Differences, effects);
+        if (stage.Postponements is [_, ..] postponements)
+        {
+            Warn(pending, postponements, effects);
+            Finish(pending, new() { IsPostponed = true }, effects);
+            return;
+        }
+
         if (stage.Refusal is { } end)
         {
             Refuse(pending, end, stage.IsInvalid ? RefusalCause.Invalid : null, facts, effects);

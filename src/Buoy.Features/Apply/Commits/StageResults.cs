@@ -84,6 +84,13 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
         .. from r in Lagging select $"{r.Node} keeps its files until it can take these: {r.Error}",
     ];
 
+    /// <summary>
+    /// The warnings of a reload that must wait, because an active node has yet to get a file. Empty for any other.
+    /// </summary>
+    public List<string> Postponements => _staged.TrueForAll(static r => r.TakesCommits) && Failed.All(AwaitsFile)
+        ? [.. Failed.Select(static r => $"nothing is committed until {r.Node} has its files and reloads: {r.Error}")]
+        : [];
+
     /// <summary>Null if every node could load the files.</summary>
     public ApplyEnd? Refusal
     {
@@ -149,7 +156,21 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
         }
 
         bool isUnattended = pending.How != RevisionCause.Apply || _request.IsForced;
-        return !pending.ReadsDisk || node.WasInvalid || (!node.IsInvalid && isUnattended);
+        return !pending.ReadsDisk || node.WasInvalid || AwaitsFile(node) || (!node.IsInvalid && isUnattended);
+    }
+
+    /// <summary>
+    /// A tool that goes from node to node reloads each before the next has its files. Those that no commit carries are
+    /// then no fault of the change, and a refusal would end the tool's run before it brings them.
+    /// </summary>
+    private bool AwaitsFile(FileResponse node)
+    {
+        if (pending.How != RevisionCause.Reload)
+        {
+            return false;
+        }
+
+        return node.LacksKey || Ready.SelectMany(static r => r.Unshared ?? []).Intersect(node.Missing ?? []).Any();
     }
 
     private ApplyRun Run(uint self)

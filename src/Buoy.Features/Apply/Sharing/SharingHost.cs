@@ -173,7 +173,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             var lines = output.ToLookup(static line => line.IsWarning, static line => line.Text);
             string warnings = string.Join('\n', lines[true]);
             var result = new ReloadResult(resource, end.Error is null ? Ok : Failed, end.Error ?? "", warnings);
-            done(result with { Output = string.Concat(lines[false]) });
+            done(result with { Output = string.Concat(lines[false]), IsPostponed = end.IsPostponed });
         });
     }
 

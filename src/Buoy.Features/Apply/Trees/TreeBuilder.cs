@@ -6,7 +6,11 @@ using Buoy.Replication;
 namespace Buoy.Features.Apply.Trees;
 
 /// <summary>The balancer's check has refused some files.</summary>
-internal sealed class InvalidFilesException(string message) : IOException(message);
+internal sealed class InvalidFilesException(string message) : IOException(message)
+{
+    /// <summary>The files that the check has looked for on the disk in vain. It may not need all of them.</summary>
+    public IReadOnlyList<string> Missing { get; init; } = [];
+}
 
 /// <summary>What a node keeps of its own when it takes a version.</summary>
 /// <param name="KeepsOwn">
@@ -79,7 +83,8 @@ internal sealed class TreeBuilder(BalancerSetup setup, LocalFiles local, TreeSto
 
         if (result.Problem is { } problem)
         {
-            throw new InvalidFilesException(problem);
+            var onDisk = result.Files.Paths.Where(path => overlay[path] is null or { Kind: TreeKind.Live });
+            throw new InvalidFilesException(problem) { Missing = [.. onDisk.Where(static path => !Path.Exists(path))] };
         }
 
         return (Capture(result.Files, overlay), result.Lines);
