@@ -20,6 +20,17 @@ public sealed class InventoryTests : IDisposable
     }
 
     [Theory]
+    [InlineData("server-template s 2 app.test:80 init-addr none", false)]
+    [InlineData("server-template s 2 localhost:80", true)]
+    [InlineData("server s app.test:80 init-addr none", true)]
+    public void Line_KeepsItsState_UnlessItIsASlotThatIsFilledLater(string line, bool keepsState)
+    {
+        File.WriteAllText(_scratch["cfg"], $"listen l\n bind :80\n {line}\n");
+        var config = ConfigurationLoader.Load([_scratch["cfg"]], new LoadOptions()).Config!;
+        Assert.Equal([keepsState], InventoryReporter.LinesOf(config).Select(static l => l.KeepsState).Distinct());
+    }
+
+    [Theory]
     [InlineData(new[] { 5 }, 5, ExpiringPart.Intermediate)]
     [InlineData(new[] { 500 }, 90, ExpiringPart.Certificate)]
     [InlineData(new[] { -1, 500 }, 90, ExpiringPart.Certificate)]

@@ -243,7 +243,8 @@ def test_end_of_a_maintenance_page_stays(scene):
     active.shell(f"buoy apply --yes && buoy probe add https://{DOMAIN}/ --insecure")
     active.shell(f"buoy probe add https://{DOMAIN}/closed --insecure --status 503")
     active.write(HAPROXY_CFG, WEB)
-    assert is_stopped(refusal(active, "buoy apply"))
+    # Only a server can say what that path gets now, so the trial asks, and the probe decides after the load.
+    assert is_stopped(refusal(active, "buoy apply --yes"))
 
 
 def test_new_backend_without_a_server_is_not_ok(scene):
