@@ -48,13 +48,14 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
         catch (InvalidFilesException) when (builder.KeptKeys is [_, ..] keys)
         {
             // The files may be good. A tool that goes from node to node has yet to bring the key.
-            return response with { Error = $"it lacks {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}" };
+            string error = $"it lacks {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}";
+            return response with { Error = error, LacksKey = true };
         }
         catch (InvalidFilesException e)
         {
             bool wasInvalid = response.IsPassive == true && _served is not null
                 && builder.Check(_served.Files, CheckTerms.Lenient).Problem is not null;
-            return response with { Error = e.Message, IsInvalid = true, WasInvalid = wasInvalid };
+            return response with { Error = e.Message, IsInvalid = true, WasInvalid = wasInvalid, Missing = e.Missing };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -65,6 +66,12 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
     private FileResponse Stage()
     {
         var version = services.Store.Open(request.Version!);
+        if (request.How is RevisionCause.Undo or RevisionCause.Return && ConfigurationOutside(version) is { } path)
+        {
+            string error = $"that revision lacks {path}, which the balancer loads now. Set conffile or extraconf back";
+            return response with { Error = error };
+        }
+
         var tree = Ready(version) ?? Build(version);
         var before = _served?.Files ?? FileTree.Empty;
         Changed = _served is null || tree.Files.ChangedSince(before).Any() ? tree : null;
@@ -74,9 +81,11 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
             warnings.Add($"{response.Node} keeps its {ApplyTexts.Name(keys)}, which {FileInstaller.KeysStayText}");
         }
 
+        var unshared = tree.Files.Entries.Where(static entry => entry.Value is { IsOwn: true, Kind: TreeKind.File });
         response = response with
         {
             Tree = tree.Name,
+            Unshared = [.. unshared.Select(static entry => entry.Key)],
             IsCurrent = Changed is null && IsSettled,
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,
@@ -84,6 +93,11 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
         return request.How is RevisionCause.Apply or RevisionCause.Undo or RevisionCause.Return
             ? WithDisk(version, before, tree.Files) : response;
     }
+
+    /// <summary>A revision from before a change of the resource's parameters cannot take that change back.</summary>
+    private string? ConfigurationOutside(FileSet version) => builder.Setup.Configuration
+        .Where(path => _served?.Files[path] is { Kind: TreeKind.File, IsOwn: false })
+        .Except(version.Items.Select(static item => item.Path)).FirstOrDefault();
 
     /// <summary>Only an apply is refused for a disk that it could not write.</summary>
     private FileResponse WithDisk(FileSet version, FileTree before, FileTree after)

@@ -41,14 +41,17 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     private readonly FileConflicts _conflicts;
     private readonly StoreKeeper _keeper;
     private readonly HeldServers _held;
+    private readonly OtherPrograms _otherPrograms;
     private readonly Dictionary<string, RuntimeRecorder> _recorders = [];
     private readonly FailureOnsets _failures = new();
     private readonly Dictionary<string, ApplyHost> _applies = [];
     private IReadOnlyList<ViewMember> _members = [];
 
     /// <param name="writable">The files and directories in which an apply may write, besides the balancers'.</param>
+    /// <param name="startsFromDisk">See <see cref="ApplyServices.StartsFromDisk"/>.</param>
     public SharingHost(
-        DaemonContext daemon, BalancerContext balancers, IApplyTrial trial, IReadOnlyList<string> writable)
+        DaemonContext daemon, BalancerContext balancers, IApplyTrial trial, IReadOnlyList<string> writable,
+        bool startsFromDisk)
     {
         _daemon = daemon;
         _loop = daemon.Loop;
@@ -84,12 +87,13 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             LogWrite = text => _worker.Post(() => Log.Installed(daemon.Logger, text)),
             Prune = () => _keeper!.Prune(),
             IsRingEncrypted = () => _engine.IsEncrypted,
-            StartsFromDisk = ControlPaths.IsPod,
+            StartsFromDisk = startsFromDisk,
         };
         _comparison =
             new FileComparison(_services) { Looked = (setup, edits) => RecorderOf(setup).Observe(setup, edits) };
         _keeper = new StoreKeeper(_services, HostOf);
         _held = new HeldServers(_services, () => Setups);
+        _otherPrograms = new OtherPrograms(_services);
         _conflicts =
             new FileConflicts(_services, () => Setups.Select(s => (s.Name, _services.LogOf(s.Name).Facts([]))));
         _steps = new FileSteps(_services, daemon, trial)
@@ -169,14 +173,15 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             var lines = output.ToLookup(static line => line.IsWarning, static line => line.Text);
             string warnings = string.Join('\n', lines[true]);
             var result = new ReloadResult(resource, end.Error is null ? Ok : Failed, end.Error ?? "", warnings);
-            done(result with { Output = string.Concat(lines[false]) });
+            done(result with { Output = string.Concat(lines[false]), IsPostponed = end.IsPostponed });
         });
     }
 
     /// <summary>A passive node runs no operation that would tell it of another conffile.</summary>
     private BalancerSetup WithPresentFiles(BalancerSetup setup)
     {
-        if (_services.IsStarted(setup) || _services.LogOf(setup.Name).Head?.Configuration is not { } key)
+        var head = _services.LogOf(setup.Name).Head;
+        if (_services.IsStarted(setup) || head is not { HasLapsed: false, Configuration: { } key })
         {
             return setup;
         }
@@ -496,6 +501,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         NoteFailures();
         var setups = Setups;
         _keeper.Observe(_controller.Cib, setups, Cluster());
+        _otherPrograms.Observe(setups);
         foreach (var setup in setups)
         {
             _comparison.Look(setup, LocalFilesOf(setup));
