@@ -1,4 +1,3 @@
-using System.Text;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Language;
 
@@ -11,9 +10,7 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
 
     public void Read(string file, byte[] content)
     {
-        // Some editors begin a file with a byte-order mark; to HAProxy it is an unknown keyword.
-        ReadOnlySpan<byte> bare = content.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? content.AsSpan(3) : content;
-        string text = ByteText.Of(bare);
+        string text = ByteText.Of(content);
         int number = 0;
         sections.BeginFile();
         for (int start = 0; start < text.Length;)

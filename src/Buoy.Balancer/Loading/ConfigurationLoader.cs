@@ -153,7 +153,7 @@ public sealed class ConfigurationLoader
             int before = _context.Alerts;
             try
             {
-                byte[] content = ReferencedFiles.ReadAllBytes(file);
+                byte[] content = ReferencedFiles.ReadUtf8(file);
                 _isInFile = true;
                 reader.Read(file, content);
                 _isInFile = false;
@@ -243,12 +243,6 @@ public sealed class ConfigurationLoader
             LogProfileParser.Finish(_context, config);
             LogBackendFinisher.Finish(_context, config);
             TlsParsers.OcspUpdateParser.Finish(_context, new(config.Global.Kept));
-        }
-
-        foreach (string file in _context.Patterns.WithByteOrderMark)
-        {
-            _context.Advise($"config : '{file}' begins with a byte order mark, so an entry in its first line does not "
-                + "match. Save it as UTF-8 without that mark.");
         }
 
         TlsParsers.DamagedFiles.Warn(_context, config?.Global);

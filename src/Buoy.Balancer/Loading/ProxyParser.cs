@@ -627,7 +627,7 @@ internal sealed class ProxyParser(
         byte[] content;
         try
         {
-            content = ReferencedFiles.ReadAllBytes(context.FilePath(path));
+            content = ReferencedFiles.ReadUtf8(context.FilePath(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -108,7 +108,7 @@ internal static class TuningSettings
         try
         {
             string path = context.FilePath(context[1]);
-            byte[] pem = ReferencedFiles.ReadAllBytes(path);
+            byte[] pem = ReferencedFiles.ReadUtf8(path);
             context.Certificates.Inspect(path, path, pem);
             if (TlsLibrary.Problem is { } problem)
             {

@@ -34,6 +34,17 @@ public static partial class InputFile
     public static byte[] ReadBytes(string path) => ReadBytes(path, MaxDataMebibytes);
 
     /// <summary>
+    /// Returns a text for a parser of bytes. If a byte order mark names its encoding, it becomes UTF-8 without the
+    /// mark. Otherwise its bytes stay as they are.
+    /// </summary>
+    public static byte[] AsUtf8(byte[] content)
+    {
+        using var reader = new StreamReader(new MemoryStream(content), Encoding.Latin1);
+        _ = reader.Peek();
+        return reader.CurrentEncoding.Preamble.IsEmpty ? content : Encoding.UTF8.GetBytes(reader.ReadToEnd());
+    }
+
+    /// <summary>
     /// Opens a file. A directory gets its own error message, because .NET would report it as denied access.
     /// </summary>
     public static StreamReader Open(string path)

@@ -72,6 +72,12 @@ public static class ReferencedFiles
     public static byte[] ReadAllBytes(string path) =>
         ReadUnlisted(Noted(path) ?? throw new FileNotFoundException($"Could not find file '{path}'.", path));
 
+    /// <inheritdoc cref="InputFile.AsUtf8"/>
+    public static byte[] ReadUtf8(string path) => InputFile.AsUtf8(ReadAllBytes(path));
+
+    /// <summary>Whether the tree has its own copy of a file.</summary>
+    public static bool IsStored(string path) => IsPath(path) && _tree?[FullPath(path)]?.Kind == TreeKind.File;
+
     /// <summary>Reads a file that the configuration names, but that belongs to this node alone.</summary>
     public static byte[] ReadUnlisted(string path)
     {

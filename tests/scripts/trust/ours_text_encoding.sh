@@ -1,4 +1,4 @@
-# A variable keeps its bytes, and a list's byte order mark is named.
+# A variable keeps its bytes, and a list's byte order mark is no part of its first entry.
 # shellcheck shell=bash
 export V='Kö東'; printf '\357\273\277/admin\n' >denied
 serve '  zero-warning' <<'C'
@@ -7,6 +7,6 @@ frontend f
   http-request deny if { path -f denied }
   http-request return content-type text/plain lf-string "%[env(V),hex]\n"
 C
-get 127.0.0.1:8002; grep -o "'denied' begins with a byte order mark" log
+get 127.0.0.1:8002; curl -so /dev/null -w '%{http_code}\n' 127.0.0.1:8002/admin
 #> 4BC3B6E69DB1
-#> 'denied' begins with a byte order mark
+#> 403

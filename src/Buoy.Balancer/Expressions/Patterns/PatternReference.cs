@@ -96,14 +96,20 @@ internal sealed class PatternReference(string file, SourcePlace place)
     /// <summary>Loads the lines of the file, before any set is added. Empty lines and comments are skipped.</summary>
     public void Load(ReadOnlySpan<byte> content)
     {
-        int lines = content.Count((byte)'\n') + 1, number = 0;
+        int lines = content.Count((byte)'\n') + content.Count((byte)'\r') - content.Count("\r\n"u8) + 1, number = 0;
         long order = Interlocked.Add(ref _order, lines) - lines;
         var values = new MapValueInterner(lines);
         _elements.Capacity = lines;
-        foreach (var range in content.Split((byte)'\n'))
+        foreach (var range in content.SplitAny("\r\n"u8))
         {
+            // As for StreamReader, a line ends with CR, LF or both.
+            if (content[..range.Start].EndsWith((byte)'\r') && content[range.Start..].StartsWith((byte)'\n'))
+            {
+                continue;
+            }
+
             // A comment has its '#' in the first column. A pattern that begins with '#' has a blank before it.
-            var line = content[range].TrimEnd((byte)'\r');
+            var line = content[range];
             var text = line.TrimStart(" \t"u8);
             number++;
             if (text.Length == 0 || line[0] == '#')

@@ -18,9 +18,6 @@ internal sealed class PatternStore
     /// <summary>The other files that expressions name: those with the public keys of converters.</summary>
     public HashSet<string> KeyFiles { get; } = [];
 
-    /// <summary>The files that begin with a byte order mark. As in HAProxy, it is part of their first line.</summary>
-    public List<string> WithByteOrderMark { get; } = [];
-
     /// <summary>Resolves a relative file name (<c>default-path</c>).</summary>
     public Func<string, string> Locate { get; set; } = static path => path;
 
@@ -53,9 +50,10 @@ internal sealed class PatternStore
             return null;
         }
 
-        if (content.AsSpan().StartsWith(Encoding.UTF8.Preamble))
+        if (NotText(file, content) is { } problem)
         {
-            WithByteOrderMark.Add(file);
+            error = problem;
+            return null;
         }
 
         var reference = new PatternReference(file, place) { HasValues = values };
@@ -97,6 +95,20 @@ internal sealed class PatternStore
     /// <summary>Returns the list of a file that has already been opened, or null.</summary>
     public PatternReference? FindFile(string file) => _files.GetValueOrDefault(file);
 
+    /// <summary>An entry with such bytes matches nothing, so a list that denies would let clients in.</summary>
+    private static string? NotText(string file, ReadOnlySpan<byte> content)
+    {
+        int zero = content.IndexOf((byte)0);
+        int at = zero >= 0 ? zero : content.IndexOf(Encoding.UTF8.Preamble);
+        if (at < 0)
+        {
+            return null;
+        }
+
+        string found = zero >= 0 ? "a NUL byte, as in UTF-16" : "a byte order mark, as where two files were joined";
+        return $"line {content[..at].Count((byte)'\n') + 1} of the file '{file}' has {found}. Save all of it as UTF-8";
+    }
+
     private byte[]? Read(string file, out string error)
     {
         // HAProxy 3.2 has three prefixes: virt@ for a list without a file, opt@ for a file that may be missing, and
@@ -134,7 +146,7 @@ internal sealed class PatternStore
         try
         {
             ReferencedFiles.Name(Language.ByteText.ToSystem(file), path);
-            byte[] content = ReferencedFiles.ReadAllBytes(path);
+            byte[] content = ReferencedFiles.ReadUtf8(path);
             error = "";
             return content;
         }

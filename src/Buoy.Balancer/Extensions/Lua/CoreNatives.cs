@@ -51,7 +51,7 @@ internal static class CoreNatives
             return s.PushNil();
         }
 
-        return s.Push(LuaRuntime.Source(ReferencedFiles.ReadAllBytes(path)));
+        return s.Push(LuaRuntime.Source(ReferencedFiles.ReadUtf8(path)));
     }
 
     /// <summary>Arguments: kind, name, function, and how many arguments a rule gives it.</summary>

@@ -59,7 +59,7 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
         {
             bool isPerThread = context.Keyword != "lua-load";
             error = LuaLibrary.Load()
-                ?? _runtime.Load(path, ReferencedFiles.ReadAllBytes(path), [.. context.Words.Skip(2)], isPerThread);
+                ?? _runtime.Load(path, ReferencedFiles.ReadUtf8(path), [.. context.Words.Skip(2)], isPerThread);
         }
 
         if (error is not null)
@@ -68,13 +68,13 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
             return;
         }
 
-        foreach (Match use in UnsupportedCall().Matches(ByteText.Of(ReferencedFiles.ReadAllBytes(path))))
+        foreach (Match use in UnsupportedCall().Matches(ByteText.Of(ReferencedFiles.ReadUtf8(path))))
         {
             context.Advise($"config : parsing [{context.Place}] : the script uses '{use.Groups[1]}', which is not "
                 + "supported yet. A request that reaches that call gets status 500. A test for it finds nil.");
         }
 
-        if (_fork is null && ForkingCall().IsMatch(ByteText.Of(ReferencedFiles.ReadAllBytes(path))))
+        if (_fork is null && ForkingCall().IsMatch(ByteText.Of(ReferencedFiles.ReadUtf8(path))))
         {
             _fork = context.Place;
         }

@@ -1,4 +1,3 @@
-using System.Text;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Engine.Extensions;
@@ -76,14 +75,9 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
         }
     }
 
-    /// <summary>A file without its byte-order mark and its <c>#!</c> line, as Lua's own loader reads it.</summary>
+    /// <summary>A file without its <c>#!</c> line, as Lua's own loader reads it.</summary>
     public static ReadOnlySpan<byte> Source(ReadOnlySpan<byte> file)
     {
-        if (file.StartsWith(Encoding.UTF8.Preamble))
-        {
-            file = file[3..];
-        }
-
         if (file is [(byte)'#', ..])
         {
             return file[Math.Max(0, file.IndexOf((byte)'\n'))..];

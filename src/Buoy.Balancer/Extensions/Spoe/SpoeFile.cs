@@ -1,4 +1,3 @@
-using System.Text;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
@@ -43,7 +42,7 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
         var outer = (context.Place, context.Words, context.Negated);
         var blocks = new ConditionalBlocks(context);
         string? scope = null;
-        string text = ByteText.Of(content.StartsWith(Encoding.UTF8.Preamble) ? content[3..] : content);
+        string text = ByteText.Of(content);
         foreach (var (index, line) in text.Split('\n').Index())
         {
             context.Place = new SourcePlace(path, index + 1);

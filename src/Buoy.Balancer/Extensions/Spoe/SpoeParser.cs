@@ -37,7 +37,7 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
         }
 
         var file = new SpoeFile(context, proxy, engine);
-        file.Read(path, ReferencedFiles.ReadAllBytes(path));
+        file.Read(path, ReferencedFiles.ReadUtf8(path));
         if (_files.Exists(f => f.Proxy == proxy && f.Engine == file.Engine))
         {
             context.Alert($"{section.Title} has an SPOE engine '{file.Engine}' already.");

@@ -51,7 +51,7 @@ internal sealed class HttpErrorsParser
 
         try
         {
-            byte[] content = ReferencedFiles.ReadAllBytes(_context.FilePath(path));
+            byte[] content = ReferencedFiles.ReadUtf8(_context.FilePath(path));
             if (Buoy.Http.ErrorFile.Problem(content, _context.MaxPageSize) is { } problem)
             {
                 _context.Alert($"errorfile : '{path}': {problem}");

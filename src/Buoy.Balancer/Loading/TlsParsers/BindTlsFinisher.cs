@@ -134,7 +134,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 $"generate-certificates has no CA to sign with {where}. Add ca-sign-file.");
         }
 
-        byte[]? pem = ReferencedFiles.Exists(path) ? ReferencedFiles.ReadAllBytes(path) : null;
+        byte[]? pem = ReferencedFiles.Exists(path) ? ReferencedFiles.ReadUtf8(path) : null;
         context.Certificates.Inspect(path, path, pem);
         return (pem is null ? null : CertificateGenerator.Read(pem, tls.SigningPassword))
             ?? throw new ConfigurationException(

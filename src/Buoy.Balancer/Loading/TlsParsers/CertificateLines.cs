@@ -80,7 +80,7 @@ internal static class CertificateLines
         string text;
         try
         {
-            text = ByteText.Of(ReferencedFiles.ReadAllBytes(path));
+            text = ByteText.Of(ReferencedFiles.ReadUtf8(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

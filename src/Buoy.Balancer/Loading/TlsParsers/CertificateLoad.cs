@@ -91,7 +91,7 @@ internal sealed class CertificateLoad
 
             // An issued certificate is written to one file together with its new key, which replaces the key file.
             if (ReferencedFiles.Exists(path)
-                && ReferencedFiles.ReadAllBytes(path).AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0)
+                && ReferencedFiles.ReadUtf8(path).AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0)
             {
                 beside.Remove(".key");
             }

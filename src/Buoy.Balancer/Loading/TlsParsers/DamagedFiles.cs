@@ -17,7 +17,7 @@ internal static class DamagedFiles
         store.InspectAuthorities();
         foreach (string file in context.Patterns.KeyFiles)
         {
-            Inspect(store, file, ReferencedFiles.ReadAllBytes);
+            Inspect(store, file, ReferencedFiles.ReadUtf8);
         }
 
         // The HTTP client's CA file is not among the files that the cluster nodes share, so it is read directly.
