@@ -14,7 +14,14 @@ public enum ChainKind : byte
 /// <param name="IsManaged">ACME replaces it, so it may be a placeholder.</param>
 public sealed record OfferedCertificate(
     string File, IReadOnlyList<string> Names, long NotBefore, long NotAfter, string Issuer, ChainKind Chain,
-    bool IsManaged);
+    bool IsManaged)
+{
+    /// <summary>Why a client has refused it in a handshake. Only the check of a changed file makes one.</summary>
+    public string Refusal { get; init; } = "";
+
+    /// <summary>The issuer at which its chain ended in that handshake, if this machine does not trust it.</summary>
+    public string UnknownIssuer { get; init; } = "";
+}
 
 /// <summary>The certificates of one bind line. An apply compares the running ones with those of its files.</summary>
 /// <param name="Ports">0 stands for a socket without a port.</param>
@@ -58,9 +65,18 @@ public sealed record TlsOffer(IReadOnlyList<int> Ports, IReadOnlyList<OfferedCer
     public static List<TlsOffer> Read(byte[] bytes)
     {
         using var r = new BinaryReader(new MemoryStream(bytes));
-        return List(() => new TlsOffer(List(r.ReadInt32), List(() => new OfferedCertificate(r.ReadString(),
+        var offers = List(() => new TlsOffer(List(r.ReadInt32), List(() => new OfferedCertificate(r.ReadString(),
             List(r.ReadString), r.ReadInt64(), r.ReadInt64(), r.ReadString(), (ChainKind)r.ReadByte(),
             r.ReadBoolean()))));
+        if (r.BaseStream.Position == bytes.Length)
+        {
+            return offers;
+        }
+
+        return offers.ConvertAll(offer => offer with { Certificates = [.. offer.Certificates.Select(WithVerdict)] });
+
+        OfferedCertificate WithVerdict(OfferedCertificate c) =>
+            c with { Refusal = r.ReadString(), UnknownIssuer = r.ReadString() };
 
         List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
     }
@@ -83,6 +99,15 @@ public sealed record TlsOffer(IReadOnlyList<int> Ports, IReadOnlyList<OfferedCer
                 w.Write(certificate.IsManaged);
             });
         });
+
+        // The handshakes' results follow the list, which stays as a running balancer of any release reports it.
+        var all = offers.SelectMany(static offer => offer.Certificates).ToList();
+        foreach (var certificate in all.Exists(static c => c.Refusal + c.UnknownIssuer != "") ? all : [])
+        {
+            w.Write(certificate.Refusal);
+            w.Write(certificate.UnknownIssuer);
+        }
+
         return bytes.ToArray();
 
         void List<T>(IReadOnlyList<T> items, Action<T> write)

@@ -197,7 +197,7 @@ public sealed class CertificateStore
         var texts = new CertificateTexts(pem)
         {
             Key = Extra(".key"), IsKeyNamed = others.ContainsKey(".key"), Issuer = Extra(".issuer"),
-            Status = Extra(".ocsp"), Timestamps = Extra(".sctl"), IsFromFile = true,
+            Status = Extra(".ocsp"), Timestamps = Extra(".sctl"), IsFromFile = true, File = path, KeyFile = key,
         };
         var certificate = Read(texts, path, key, out problem);
         bool wasRejected = certificate is not { IsChainCut: false };
@@ -205,8 +205,9 @@ public sealed class CertificateStore
         Inspect(name, key, texts.Key, wasRejected);
         if (certificate is null)
         {
-            string? cause = _damage.Remove(name, out string? damage) ? damage
-                : Encryption(path, pem) ?? Encryption(key, texts.Key);
+            _ = _damage.Remove(name, out string? damage);
+            string? cause = ForeignFormats.Describe(path, pem) ?? ForeignFormats.Describe(key, texts.Key) ?? damage
+                ?? Encryption(path, pem) ?? Encryption(key, texts.Key);
             if (cause is not null)
             {
                 problem = $"the file '{path}' has no certificate that can be read: {cause}.";
@@ -224,6 +225,12 @@ public sealed class CertificateStore
         if (certificate.IsChainCut)
         {
             _damage.TryAdd(name, $"'{path}' is damaged after certificate number {certificate.Chain.Count + 1}");
+        }
+
+        if (certificate.UnusedRenewal is { } renewal)
+        {
+            _damage.TryAdd(name, $"'{path}' also has a certificate that ends later, at {renewal.NotAfter:u}. That one "
+                + "is not served, because it lacks its key or a name, or is not valid yet. Remove one of the two");
         }
 
         return _certificates[name] = certificate;
@@ -462,7 +469,7 @@ public sealed class CertificateStore
     {
         try
         {
-            return ReferencedFiles.ReadAllBytes(path);
+            return ReferencedFiles.ReadUtf8(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -88,13 +88,14 @@ public static class PemFiles
     {
         try
         {
-            byte[] text = system ? InputFile.ReadBytes(file) : ReferencedFiles.ReadAllBytes(file);
+            byte[] text = system ? InputFile.ReadBytes(file) : ReferencedFiles.ReadUtf8(file);
             if (text.AsSpan().IndexOf("-----BEGIN "u8) >= 0)
             {
                 texts.Add((file, text));
+                return null;
             }
 
-            return null;
+            return system ? null : ForeignFormats.Describe(file, text);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -8,6 +8,12 @@ namespace Buoy.Tls;
 /// <param name="Pem">The file itself: certificate, chain, often the key, in any order.</param>
 public sealed record CertificateTexts(byte[] Pem)
 {
+    /// <summary>The paths of <see cref="Pem"/> and <see cref="Key"/>, or null if they come from no file.</summary>
+    public string? File { get; init; }
+
+    /// <inheritdoc cref="File"/>
+    public string? KeyFile { get; init; }
+
     /// <summary>The content of the .key file.</summary>
     public byte[]? Key { get; init; }
 
@@ -114,6 +120,9 @@ public sealed unsafe class TlsCertificate : SafeHandle
     /// <summary>Whether a context's security level has rejected its key, or a signature in its chain.</summary>
     public bool IsTooWeak { get; private set; }
 
+    /// <summary>A later certificate of the same site in the file, which cannot take this one's place.</summary>
+    internal CertificateInfo? UnusedRenewal { get; private set; }
+
     internal int KeyBits => EVP_PKEY_get_bits(_key);
 
     /// <summary>
@@ -123,7 +132,14 @@ public sealed unsafe class TlsCertificate : SafeHandle
     public static TlsCertificate? Read(CertificateTexts texts, out CertificateResult result)
     {
         var made = new TlsCertificate(texts);
-        result = made.Load();
+        result = made.Load(texts);
+        if (made.Rearranged(result) is { } rearranged)
+        {
+            made.Dispose();
+            made = rearranged;
+            result = CertificateResult.Loaded;
+        }
+
         OpenSsl.ERR_clear_error();
         if (result == CertificateResult.Loaded)
         {
@@ -153,14 +169,62 @@ public sealed unsafe class TlsCertificate : SafeHandle
         return true;
     }
 
-    private CertificateResult Load()
+    /// <summary>Loads the texts again in the right order. Returns null if they have it, or if no order helps.</summary>
+    private TlsCertificate? Rearranged(CertificateResult result)
+    {
+        if (IsChainCut || result is not (CertificateResult.Loaded or CertificateResult.WrongKey))
+        {
+            return null;
+        }
+
+        List<CertificateInfo> all = [Facts, .. Chain];
+        if (result == CertificateResult.Loaded && ChainOrder.IsUsual(all))
+        {
+            return null;
+        }
+
+        List<byte[]> keys = [.. ChainOrder.Keys(Texts.IsKeyNamed ? null : Texts.Pem), .. ChainOrder.Keys(Texts.Key)];
+        if (ChainOrder.Leaf(all, HasKey) is not { } leaf)
+        {
+            return null;
+        }
+
+        var made = With(leaf)!;
+        made.UnusedRenewal = all.Find(other => ChainOrder.Renews(other, leaf));
+        return made;
+
+        bool HasKey(CertificateInfo candidate)
+        {
+            using var loaded = With(candidate);
+            return loaded is not null;
+        }
+
+        TlsCertificate? With(CertificateInfo candidate)
+        {
+            foreach (byte[] key in keys)
+            {
+                var attempt = new TlsCertificate(Texts);
+                var parts = Texts with { Pem = ChainOrder.Pem(candidate, all), Key = key, IsKeyNamed = true };
+                if (attempt.Load(parts) == CertificateResult.Loaded)
+                {
+                    return attempt;
+                }
+
+                attempt.Dispose();
+            }
+
+            return null;
+        }
+    }
+
+    private CertificateResult Load(CertificateTexts parts)
     {
         // PEM_R_NO_START_LINE: there is no further certificate.
         const ulong ReasonBits = 0xfff, NoMore = 108;
         byte none = 0;
-        fixed (byte* pem = Texts.Pem, key = Texts.Key, issuer = Texts.Issuer)
+        fixed (byte* pem = parts.Pem, key = parts.Key, issuer = parts.Issuer)
         {
-            var reader = new ChainReader(Texts.Pem);
+            var reader = new ChainReader(parts.Pem);
             SetHandle(reader.Next());
             OpenSsl.ERR_clear_error();
             while (handle != 0 && reader.NextIssuer() is { Certificate: not 0 } next)
@@ -180,19 +244,19 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
             // With a password given, even an empty one, OpenSSL does not ask for it at the terminal.
             Facts = facts;
-            int keyAt = IsChainCut ? 0 : KeyOffset(Texts.Pem);
-            nint bio = OpenSsl.BIO_new_mem_buf(pem + keyAt, Texts.Pem.Length - keyAt);
-            _key = Texts.IsKeyNamed ? 0 : PEM_read_bio_PrivateKey(bio, 0, 0, &none);
+            int keyAt = IsChainCut ? 0 : KeyOffset(parts.Pem);
+            nint bio = OpenSsl.BIO_new_mem_buf(pem + keyAt, parts.Pem.Length - keyAt);
+            _key = parts.IsKeyNamed ? 0 : PEM_read_bio_PrivateKey(bio, 0, 0, &none);
             _ = OpenSsl.BIO_free(bio);
             _parameters = DhParameters.Read(Texts.Pem);
-            if (Texts.Issuer is { Length: > 0 } beside)
+            if (parts.Issuer is { Length: > 0 } beside)
             {
                 bio = OpenSsl.BIO_new_mem_buf(issuer, beside.Length);
                 _issuerBeside = OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0);
                 _ = OpenSsl.BIO_free(bio);
             }
 
-            if (_key == 0 && Texts.Key is { Length: > 0 } apart)
+            if (_key == 0 && parts.Key is { Length: > 0 } apart)
             {
                 bio = OpenSsl.BIO_new_mem_buf(key, apart.Length);
                 _key = PEM_read_bio_PrivateKey(bio, 0, 0, &none);
@@ -210,13 +274,13 @@ public sealed unsafe class TlsCertificate : SafeHandle
             return CertificateResult.WrongKey;
         }
 
-        if (IsChainCut && !Texts.IsFromFile)
+        if (IsChainCut && !parts.IsFromFile)
         {
             return CertificateResult.BrokenChain;
         }
 
         // After a renewal, the .ocsp file may still be about the previous certificate.
-        if (Texts.Status is { Length: > 0 } reply && OcspResponse.Read(reply) is { } status
+        if (parts.Status is { Length: > 0 } reply && OcspResponse.Read(reply) is { } status
             && !status.IsUnknown && status.IsAbout(Facts))
         {
             SetStatus(status);

@@ -5,6 +5,7 @@ using Buoy.Agents.Balancer;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Replication;
+using Buoy.Tls;
 
 namespace Buoy.Features.Setup;
 
@@ -86,12 +87,24 @@ internal static partial class SiteCheck
         using var file = InputFile.OpenRead(path);
         byte[] buffer = new byte[MaxPemBytes];
         byte[] content = buffer[..file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false)];
-        if (content.Length == MaxPemBytes || content.AsSpan().IndexOf("-----BEGIN "u8) < 0)
+        byte[] text = InputFile.AsUtf8(content);
+        if (ForeignFormats.Describe(path, text) is { } format)
+        {
+            throw new FormatException($"{option}: {format}");
+        }
+
+        if (content.Length == MaxPemBytes || text.AsSpan().IndexOf("-----BEGIN "u8) < 0)
         {
             throw new FormatException($"{option} is '{path}', expected a file in PEM, which has a line -----BEGIN");
         }
 
-        return content;
+        // The balancer gets both files as one, so its line numbers would be wrong for the second.
+        if (PemDamage.Find(text, wasRejected: false) is { } damage)
+        {
+            throw new FormatException($"{option}: {damage.Describe(path)}");
+        }
+
+        return text;
     }
 
     /// <summary>Returns the balancer's alerts, or null if it would start on this machine.</summary>
@@ -102,6 +115,7 @@ internal static partial class SiteCheck
             WorkingDirectory = directory, StandardErrorEncoding = Encoding.UTF8,
         };
         start.Environment["BUOY_CHECK_START"] = "1";
+        start.Environment[DamagedPemSetting.Variable] = DamagedPemSetting.Refuse;
         start.Environment[TlsOffer.Variable] = list;
         var (status, _, messages) = ShortCommand.Run(start, Timeout.InfiniteTimeSpan, input: null);
         if (status == 0)

@@ -159,6 +159,13 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
         }
 
         flaws.ForEach(static flaw => Console.Error.WriteLine($"WARNING: {flaw}"));
+
+        // A private authority and a gap in a public one's chain look the same from here.
+        if (flaws.Count == 0 && certificate is { Chain: ChainKind.Intermediate, UnknownIssuer: not "" })
+        {
+            Console.Error.WriteLine($"WARNING: the certificate's chain ends at {certificate.UnknownIssuer}, which this "
+                + "machine does not trust, so clients fail unless they do. If that is no private root, append it");
+        }
     }
 
     /// <summary>Whether haproxy.cfg is the untouched one of a plain init, or has no proxy, as Debian's.</summary>

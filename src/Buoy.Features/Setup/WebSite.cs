@@ -87,6 +87,13 @@ internal sealed partial record WebSite(
             throw new FormatException($"--site is '{typed}': {advice}");
         }
 
+        // Without ICU, .NET cannot compose a letter and its accent, and would encode another name.
+        if (typed.AsSpan().ContainsAnyInRange('\u0300', '\u036f'))
+        {
+            throw new FormatException($"--site is '{typed}', with a letter and its accent as two characters. Expected "
+                + "them as one, or the name's form with xn--");
+        }
+
         string name = ToAscii(typed).ToLowerInvariant();
         if (!HostName().IsMatch(name))
         {

@@ -8,6 +8,18 @@ internal static unsafe partial class OpenSslCertificates
     /// <summary>The names of key types, as <see cref="EVP_PKEY_is_a"/> takes them.</summary>
     public const string Rsa = "RSA", Ec = "EC", Dh = "DH", Dsa = "DSA";
 
+    [LibraryImport(OpenSsl.Ssl)]
+    public static partial int SSL_CTX_set_default_verify_paths(nint context);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial nint X509_STORE_CTX_get_current_cert(nint verification);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial nint X509_verify_cert_error_string(nint error);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial nint ERR_reason_error_string(ulong error);
+
     [LibraryImport(OpenSsl.Crypto)]
     public static partial int X509_get_ext_by_NID(nint certificate, int kind, int after);
 

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Linux.Files;
 using Buoy.Replication;
 using Buoy.Tls;
 
@@ -14,9 +15,12 @@ internal static class TlsOffers
             return;
         }
 
+        using var judge = new OfferJudge(
+            config.Certificates, Environment.GetEnvironmentVariable(ReferencedFiles.ServedVariable));
+        var offers = judge.Judge(OffersOf(config).ConvertAll(offer => WithOrdered(offer, config)));
         try
         {
-            File.WriteAllBytes(path, TlsOffer.Write(OffersOf(config).ConvertAll(offer => WithOrdered(offer, config))));
+            File.WriteAllBytes(path, TlsOffer.Write(offers));
         }
         catch (IOException)
         {
