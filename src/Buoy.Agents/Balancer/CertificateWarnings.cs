@@ -124,6 +124,10 @@ public static class CertificateWarnings
             {
                 yield return $"the certificate {c.File} lacks its chain, so clients fail unless they trust {c.Issuer}";
             }
+            else if (c.Refusal != "")
+            {
+                yield return $"a client refuses the certificate {c.File}: {c.Refusal}";
+            }
         }
     }
 
