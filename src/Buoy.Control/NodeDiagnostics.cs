@@ -69,7 +69,7 @@ public sealed record CertificateDiagnostics(
 {
     public const string Intermediate = "intermediate", ClientAuthority = "ca", RevocationList = "crl";
 
-    private const long TwoWeeks = 14 * 86_400;
+    private const long TwoWeeks = 14 * 86_400, FourWeeks = 2 * TwoWeeks;
 
     /// <summary>
     /// Which part of the file expires: one of the constants above, or null for the certificate itself.
@@ -78,9 +78,16 @@ public sealed record CertificateDiagnostics(
 
     public bool IsValid(long now) => NotBefore <= now && now <= NotAfter;
 
-    /// <summary>ACME clients renew with a third of the lifetime left, so at a sixth a renewal is overdue.</summary>
-    public bool NeedsAttention(long now) =>
-        !IsValid(now) || NotAfter - now < Math.Min(TwoWeeks, (NotAfter - NotBefore) / 6);
+    /// <summary>
+    /// ACME clients renew with a third of the lifetime left, so at a quarter nobody seems to renew it any more. A
+    /// revocation list is published later in its life.
+    /// </summary>
+    public bool NeedsAttention(long now)
+    {
+        long life = NotAfter - NotBefore;
+        long margin = Part == RevocationList ? Math.Min(TwoWeeks, life / 6) : Math.Min(FourWeeks, life / 4);
+        return !IsValid(now) || NotAfter - now < margin;
+    }
 }
 
 /// <summary>What a node would find at its next boot.</summary>

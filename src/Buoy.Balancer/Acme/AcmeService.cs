@@ -16,6 +16,9 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
 {
     private const int PollIntervalMs = 5000;
 
+    /// <summary>The status has 200 characters for a cause and the time of the next order.</summary>
+    private const int MaxCause = 165;
+
     /// <summary>If no node is active for this long, each started balancer orders its own certificates.</summary>
     private const int NoCoordinatorMs = 30_000;
 
@@ -114,9 +117,10 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
     /// <summary>Returns why each failing renewal fails, by the certificate's name.</summary>
     public Dictionary<string, string> RenewalErrors() => (
         from certificate in Present
-        let why = certificate.RenewalError(Now)
-        where why is not null
-        select (certificate.Line.Name, Printable(why))).ToDictionary();
+        let error = certificate.RenewalError(Now)
+        where error is not null
+        let why = string.Concat(Printable(error.Value.Why).Take(MaxCause))
+        select (certificate.Line.Name, $"{why} (next order: {error.Value.Next:yyyy-MM-dd HH:mm} UTC)")).ToDictionary();
 
     private void Poll()
     {
@@ -151,7 +155,8 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         Run(certificate, () => RenewalInfo.Fetch(ca, id, Now), info => certificate.SetRenewal(id, info), why =>
         {
             certificate.RenewalInfoFailed(id, why, Now);
-            Log(Severity.Warning, $"acme: {certificate.Line.Name}: cannot ask when to renew: {Printable(why)}.");
+            Log(Severity.Warning,
+                $"acme: {certificate.Line.Name}: cannot ask when to renew: {Printable(why.Message)}.");
         });
     }
 
@@ -236,16 +241,20 @@ internal sealed class AcmeService(EventLoop loop, BalancerState balancer, Outbou
         });
     }
 
-    private AcmeClient ClientOf(ManagedCertificate certificate) => new(
-        client.Through(null), certificate.Section.Directory, time => Task.Delay(time, _stop.Token), _stop.Token);
+    private AcmeClient ClientOf(ManagedCertificate certificate)
+    {
+        var url = certificate.Section.Directory;
+        var http = client.Through(url.IsLoopback ? null : HttpClient.DefaultProxy);
+        return new(http, url, time => Task.Delay(time, _stop.Token), _stop.Token);
+    }
 
     private void Fail(ManagedCertificate certificate, AcmeException why) => Log(Severity.Warning,
-        $"acme: {certificate.Line.Name}: {Printable(why)}. "
+        $"acme: {certificate.Line.Name}: {Printable(why.Message)}. "
         + $"It is tried again in {(int)certificate.Failed(why, Now).TotalMinutes} min.");
 
     /// <summary>Replaces unprintable characters, so that the CA's text cannot break the log line.</summary>
-    private static string Printable(AcmeException why) =>
-        string.Concat(why.Message.TrimEnd('.').Select(static c => c is >= ' ' and <= '~' ? c : '?'));
+    private static string Printable(string why) =>
+        string.Concat(why.TrimEnd('.').Select(static c => c is >= ' ' and <= '~' ? c : '?'));
 
     private void Log(Severity severity, string text) => balancer.Console?.Invoke(severity, text);
 }

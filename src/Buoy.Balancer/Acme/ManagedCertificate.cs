@@ -20,7 +20,6 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
     private (CertificateInfo? Of, string? Id) _id;
     private DateTimeOffset _pausedUntil;
     private int _failures;
-    private (CertificateInfo? Of, AcmeException? Why) _failure;
 
     public AcmeCertificate Line => line;
 
@@ -140,13 +139,15 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
         (DueAt <= now || !AcmeStore.Covers(Facts, line) || Order is not null) && PausedUntil <= now;
 
     /// <summary>
-    /// Returns why the last order failed, or null if it did not fail or the certificate needs no successor.
+    /// Returns why the last order failed and when the next is due, or null if it did not fail or the certificate needs
+    /// no successor.
     /// </summary>
-    public AcmeException? RenewalError(DateTimeOffset now)
+    public (string Why, DateTimeOffset? Next)? RenewalError(DateTimeOffset now)
     {
-        if (_failure.Of == Facts && (DueAt <= now || !AcmeStore.IsIssued(Facts, line)))
+        bool needsSuccessor = DueAt <= now || !AcmeStore.IsIssued(Facts, line);
+        if (needsSuccessor && store.Note("failure", line) is [var purpose, var next, .. var why] && purpose == Purpose)
         {
-            return _failure.Why;
+            return (string.Join(' ', why), Time(next));
         }
 
         return null;
@@ -206,7 +207,7 @@ internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, 
 
         State = "Failed";
         _pausedUntil = now + pause;
-        _failure = (Served?.Facts, why);
+        store.SetNote("failure", line, Week + Week, Purpose, Text(_pausedUntil), why.Message);
         return pause;
     }
 

@@ -114,7 +114,7 @@ internal sealed class ConfigurationFinisher(
     {
         if (resolvers.TrueForAll(r => r.Name != "default") && ResolversParser.Default(context) is { } section)
         {
-            return [section];
+            return [section with { IsImplicit = true }];
         }
 
         return [];

@@ -127,7 +127,7 @@ internal sealed class OcspUpdater(BalancerConfig config, OutboundClient client, 
     {
         if (_open.Add(update))
         {
-            var http = client.Through(_settings.Proxy);
+            var http = client.Through(_settings.Proxy is { } proxy ? new System.Net.WebProxy(proxy) : null);
             var request = Request(update.Query!);
             client.Run(() => Fetch(http, request), fetched => End(update, fetched));
         }

@@ -18,7 +18,7 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
 {
     private const int TimeoutSeconds = 30, MaxResponse = 1 << 20;
 
-    private readonly Dictionary<string, HttpClient> _byProxy = [];
+    private readonly Dictionary<object, HttpClient> _byProxy = [];
     private readonly Lock _posting = new();
     private IReadOnlyList<byte[]>? _authorities;
     private bool _disposed;
@@ -48,10 +48,10 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
     /// <summary>
     /// Returns the HTTP client that uses <paramref name="proxy"/>, or that connects directly if it is null.
     /// </summary>
-    public HttpClient Through(Uri? proxy)
+    public HttpClient Through(IWebProxy? proxy)
     {
         Prepare();
-        string key = proxy?.Authority ?? "";
+        object key = (object?)(proxy as WebProxy)?.Address ?? proxy ?? (object)"";
         if (_byProxy.TryGetValue(key, out var known))
         {
             return known;
@@ -59,7 +59,7 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
 
         var handler = new SocketsHttpHandler
         {
-            UseProxy = proxy is not null, Proxy = proxy is null ? null : new WebProxy(proxy),
+            UseProxy = proxy is not null, Proxy = proxy,
             UseCookies = false, AllowAutoRedirect = false, ConnectCallback = Connect,
             ConnectTimeout = TimeSpan.FromSeconds(TimeoutSeconds),
 
@@ -181,8 +181,8 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
     }
 
     /// <summary>
-    /// Resolves a host name. A resolvers section is preferred, because it also works in a chroot, where libc cannot
-    /// read its files.
+    /// Resolves a host name as the machine's other programs do, unless the configuration has a resolvers section for
+    /// it. In a chroot libc cannot read its files, so the section from /etc/resolv.conf counts there too.
     /// </summary>
     private async Task<IPAddress[]> Resolve(string host, CancellationToken cancel)
     {
@@ -192,7 +192,9 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
             return [address];
         }
 
-        if (state.Resolve is not { } resolve || !state.Config.Resolvers.Any(r => r.Name == section))
+        bool hasChroot = state.Config.Global.Chroot is not null;
+        bool hasSection = state.Config.Resolvers.Any(r => r.Name == section && (hasChroot || !r.IsImplicit));
+        if (state.Resolve is not { } resolve || !hasSection)
         {
             return await Dns.GetHostAddressesAsync(host, cancel);
         }

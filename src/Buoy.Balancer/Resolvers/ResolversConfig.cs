@@ -9,6 +9,9 @@ public sealed record ResolversConfig
     public required string Name { get; init; }
     public required IReadOnlyList<NameServerConfig> NameServers { get; init; }
 
+    /// <summary>Whether it was made from /etc/resolv.conf, and stands in no file of the configuration.</summary>
+    public bool IsImplicit { get; init; }
+
     /// <summary>The only address family that is queried and accepted (dns-accept-family), or null for both.</summary>
     public System.Net.Sockets.AddressFamily? Family { get; init; }
     public int ResolveRetries { get; init; } = 3;

@@ -82,8 +82,11 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
         var all = from c in inventory.Certificates
                   let error = c.RenewalError == "" ? null : string.Concat(c.RenewalError.Take(MaxError))
                   let found = new CertificateDiagnostics(c.File, c.NotBefore, c.NotAfter, false, error)
+                  {
+                      Part = NameOf(c.Part),
+                  }
                   let isUsed = _used.Contains(c.File) && found.NeedsAttention(now)
-                  select found with { IsUsed = isUsed, Part = NameOf(c.Part) };
+                  select found with { IsUsed = isUsed };
         return [.. all.OrderByDescending(static c => c.IsUsed || c.RenewalError is not null)
             .ThenBy(static c => c.NotAfter)
             .TakeWhile(c => (room -= BytesPerEntry + c.File.Length + (2 * c.RenewalError?.Length ?? 0)) > 0)];

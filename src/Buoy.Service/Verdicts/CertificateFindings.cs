@@ -21,7 +21,7 @@ internal static class CertificateFindings
         from c in o.Balancers.SelectMany(static b => b.Balancer.Certificates ?? [])
             .Where(static c => c.RenewalError is not null).DistinctBy(static c => c.File)
         select Warning(Reason.RenewalFails, $"The renewal of {c.File} by ACME fails", "",
-            "Correct that. The order is repeated by itself, and at once after a reload.")
+            "Correct that. The order is repeated by itself, and after a reload unless the CA has asked to wait.")
             with { Quote = c.RenewalError, IsCause = !c.IsValid(o.Now.ToUnixTimeSeconds()) };
 
     /// <summary>
@@ -63,7 +63,9 @@ internal static class CertificateFindings
         };
         if (c.IsValid(now))
         {
-            return Warning(Reason.CertificateExpiring, $"{title} expires at {Time(c.NotAfter)}", "", Renew);
+            string overdue = c.Part is null && c.RenewalError is null
+                ? "If a job such as certbot renews it, that is overdue: see that it still runs on a node." : "";
+            return Warning(Reason.CertificateExpiring, $"{title} expires at {Time(c.NotAfter)}", overdue, Renew);
         }
 
         string state;
