@@ -65,7 +65,14 @@ public sealed class CibPrimitive
     public string Type { get; }
 
     /// <summary>Its agent moves an IP address: the built-in one or a script.</summary>
-    public bool IsFloatingIp => Type is "IPaddr2" or "IPaddr" or "IPv6addr";
+    public bool IsFloatingIp => IsFloatingIpAgent(Type);
+
+    /// <summary>The address of a floating IP, as written.</summary>
+    public string? Address => Value("ip") ?? Value("ipv6addr");
+
+    /// <summary>The one list of the agents that move an IP address.</summary>
+    /// <param name="agent">Its type, with or without class and provider.</param>
+    public static bool IsFloatingIpAgent(string agent) => agent.Split(':')[^1] is "IPaddr2" or "IPaddr" or "IPv6addr";
 
     /// <summary>Only this kind of floating IP has a lease, early takeover and connection protection.</summary>
     public bool IsBuiltInFloatingIp => IsHeartbeat("IPaddr2");

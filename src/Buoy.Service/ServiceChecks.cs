@@ -54,7 +54,7 @@ public static class ServiceChecks
             return penalised;
         }
 
-        return [.. resources.Primitives.Where(static p => p.Type == "IPaddr2")];
+        return [.. resources.Primitives.Where(static p => p.IsFloatingIp)];
     }
 
     /// <summary>Returns every failed check with its node, regardless of the check's kind.</summary>

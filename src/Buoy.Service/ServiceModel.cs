@@ -13,7 +13,7 @@ namespace Buoy.Service;
 /// </summary>
 public delegate string? ScriptReader(string command);
 
-/// <summary>An IPaddr2 resource, together with the resources that serve its clients.</summary>
+/// <summary>A floating IP, together with the resources that serve its clients.</summary>
 /// <param name="Service">
 /// The resources that groups or constraints link to it, except floating IPs, checks and notify scripts.
 /// </param>
@@ -24,7 +24,7 @@ public sealed record FloatingIp(
 {
     public string Id => Resource.Id;
 
-    public string? Address => Resource.Value("ip");
+    public string? Address => Resource.Address;
 
     public bool IsCloned => Resource.Element.Ancestors("clone").Any();
 
@@ -153,7 +153,7 @@ public sealed class ServiceModel
         var services = Resources.Primitives
             .Where(static p => !p.IsFloatingIp && p.Provider != "buoy" && p.Class != "stonith").ToList();
         return (from ip in Resources.Primitives.DistinctBy(static p => p.Id)
-                where ip.Type == "IPaddr2"
+                where ip.IsFloatingIp
                 let tied = ties.Of(ip.Id)
                 select new FloatingIp(ip, services.FindAll(s => tied.Contains(s.Id)), colocations.Of(ip.Id),
                     tied.Count == 1 && !placed.Contains(ip.Id))).ToDictionary(static ip => ip.Id);

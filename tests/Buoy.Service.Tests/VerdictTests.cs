@@ -15,8 +15,19 @@ public sealed class VerdictTests
     private static readonly BalancerDiagnostics Healthy = new("lb", true) { Binds = [new("0.0.0.0", "f:1", false)] };
 
     [Theory]
-    [InlineData(90, 15, true, null)]
-    [InlineData(90, 13, true, Reason.CertificateExpiring)]
+    [InlineData("IPaddr")]
+    [InlineData("IPv6addr")]
+    public void OtherAddressAgent_IsAFloatingIp(string agent)
+    {
+        var cib = CibDocument.Parse(Plain().ToXml().Replace("IPaddr2", agent));
+        var verdict = Judge(cib, With(Healthy));
+        Assert.Equal((ServiceState.Ok, true), (verdict.State, verdict.Served));
+    }
+
+    [Theory]
+    [InlineData(90, 23, true, null)]
+    [InlineData(398, 29, true, null)]
+    [InlineData(90, 22, true, Reason.CertificateExpiring)]
     [InlineData(6, 2, true, null)]
     [InlineData(6, 0.9, true, Reason.CertificateExpiring)]
     [InlineData(90, -1, true, Reason.CertificateInvalid)]

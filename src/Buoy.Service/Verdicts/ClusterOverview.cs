@@ -185,7 +185,7 @@ public sealed class ClusterOverview
         .GroupBy(static start => start.Resource).Select(g => $"{AddressOf(g.Key)} went to {g.Last().Node}.")
         .Concat(record.OutageMs is { } outage ? [$"Clients were without service for {Milliseconds(outage)}."] : []));
 
-    internal static bool IsAddress(ResourceView r) => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal);
+    internal static bool IsAddress(ResourceView r) => CibPrimitive.IsFloatingIpAgent(r.Agent);
 
     internal static string Span(TimeSpan t) => t switch
     {
@@ -195,7 +195,7 @@ public sealed class ClusterOverview
         _ => $"{Math.Max(0, t.TotalSeconds):0}\u00a0s",
     };
 
-    internal string AddressOf(string resource) => Model.Resources.Find(resource)?.Value("ip") ?? resource;
+    internal string AddressOf(string resource) => Model.Resources.Find(resource)?.Address ?? resource;
 
     internal bool IsBalancer(string resource) =>
         Model.Resources.Find(resource) is { IsBalancer: true } or { IsBalancerService: true };

@@ -197,9 +197,9 @@ public sealed partial class ClusterTop(ShellServices services)
         Problems(reading.Summary?.Problems ?? []);
         Table("NODE", view.Nodes.Select(n => (n.Name, n.State, Colour(n),
             $"{n.ResourcesRunning} resources{(n.IsDc ? ", decides" : "")}")));
-        Table("ADDRESS", all.Where(r => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
+        Table("ADDRESS", all.Where(r => CibPrimitive.IsFloatingIpAgent(r.Agent)).Select(r =>
             (Address(cib, r.Id), r.Role, Colour(r), Places(r))));
-        Table("RESOURCE", all.Where(r => !r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal)).Select(r =>
+        Table("RESOURCE", all.Where(r => !CibPrimitive.IsFloatingIpAgent(r.Agent)).Select(r =>
             (r.Id, StateOf(r), Colour(r), Places(r))));
         Table("PROBE", (reading.Summary?.Probes ?? []).Select(static probe =>
             (probe.Url, probe.Describe(), Colour(probe), $"at {probe.Address}")));
