@@ -2,6 +2,7 @@ using System.Text;
 using Buoy.Agents.NodeHealth;
 using Buoy.Catalog;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 
 namespace Buoy.Agents;
 
@@ -12,6 +13,10 @@ namespace Buoy.Agents;
 internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
 {
     private const int MaxTimeoutMs = 3_600_000, MaxInARow = 1000, NameBytes = 15;
+
+    /// <summary>As in keepalived, a weighted number below the negative limit is a fault. 100 is one priority.</summary>
+    private const int MaxWeighted = 253, ScorePerPriority = 100;
+
     private readonly Dictionary<string, State> _states = [];
 
     /// <summary>Whether a check's attribute is 0 on this node.</summary>
@@ -26,7 +31,20 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             reader.Number("fall", 1, MaxInARow), reader.Flag("init_fail"),
             (int)reader.Time("timeout", MaxTimeoutMs, "a time up to 1h"), reader.Text("user")!);
         long dampenMs = reader.Time("dampen", MaxTimeoutMs, "a time up to 1h");
-        if (p is { Script: null, Process: null })
+        if (reader.Given("file") is { } path)
+        {
+            p = p with
+            {
+                File = new(path, reader.Number("weight", -int.MaxValue, int.MaxValue),
+                    reader.Number("initial", -int.MaxValue, int.MaxValue)),
+            };
+        }
+
+        if (p.File is not null && (p.Script ?? p.Process) is not null)
+        {
+            reader.Conflict("file", p.File.Path, "only one of script, process and file");
+        }
+        else if (p is { Script: null, Process: null, File: null })
         {
             reader.Missing("script", "either script or process");
         }
@@ -53,7 +71,9 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             "monitor" => reader.Failure is { } failure ? failure with { Rc = Ocf.NotRunning } : null,
             _ => new Outcome(Ocf.Unimplemented, $"Check has no action {request.Task}"),
         };
-        state.DampenMs = dampenMs;
+
+        // A file's number is dampened, and its fault is not.
+        state.DampenMs = p.File is null ? dampenMs : 0;
         if (request.Task == "start")
         {
             state.IsStarted = reply is null;
@@ -73,10 +93,19 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
         {
             // The attribute may have been deleted, and a clean-up is how an operator gets it back.
             state.Published = null;
+            state.PublishedScore = null;
         }
 
         long began = EventLoop.Now;
-        return RunCheck(request, p, outcome =>
+        if (p.File is null)
+        {
+            return RunCheck(request, p, OnOutcome);
+        }
+
+        ReadFile(request, state, p.File, dampenMs, OnOutcome);
+        return null;
+
+        void OnOutcome(Outcome outcome)
         {
             if (outcome.Status == OperationStatus.Cancelled)
             {
@@ -86,8 +115,35 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
             Count(request, state.Results, p, outcome, began);
             Publish(request, state, outcome.Reason, () => end(new Outcome(state.IsStarted ? Ocf.Ok : Ocf.NotRunning)));
-        });
+        }
     }
+
+    /// <summary>Sets the score first, because the check's own attribute lets the floating IP onto this node.</summary>
+    private void ReadFile(AgentRequest request, State state, TrackedFile file, long dampenMs, Action<Outcome> end) =>
+        _ = Task.Run(() => NumberFile.Read(file.Path)).ContinueWith(read => loop.Post(() =>
+        {
+            if (!read.IsCompletedSuccessfully)
+            {
+                end(new Outcome(Ocf.Error, $"cannot read {file.Path}"));
+                return;
+            }
+
+            long number = read.Result ?? file.Initial;
+            long weighted = number * file.Weight;
+            var outcome = weighted < -MaxWeighted ? new Outcome(Ocf.Error, $"{file.Path} has {number}") : new(Ocf.Ok);
+            long score = Math.Clamp(weighted, -MaxWeighted, MaxWeighted) * ScorePerPriority;
+            if (score == state.PublishedScore)
+            {
+                end(outcome);
+                return;
+            }
+
+            Update(request, $"{request.ResourceId}-score", $"{score}", dampenMs, state.PublishedScore is null, isSet =>
+            {
+                state.PublishedScore = isSet ? score : null;
+                end(outcome);
+            });
+        }), TaskScheduler.Default);
 
     private void Count(AgentRequest request, CheckResults results, Parameters p, Outcome outcome, long began)
     {
@@ -165,25 +221,29 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
         options.Log(new AgentLogLine(request.ResourceId, request.Task, !isGood,
             isGood ? "the check succeeds" : $"the check has failed: {reason}"));
-        string[] update = ["--update"];
-        if (state.DampenMs != 0)
+        Update(request, request.ResourceId, isGood ? "1" : "0", state.DampenMs, state.Published is null, isSet =>
         {
-            long delayMs = state.Published is null ? 0 : state.DampenMs;
-            update = ["--delay", $"{delayMs}ms", "--update-both"];
-        }
+            state.Published = isSet ? isGood : null;
+            done();
+        });
+    }
 
+    private void Update(AgentRequest request, string name, string value, long dampenMs, bool isFirst, Action<bool> done)
+    {
+        string[] update = dampenMs == 0 ? ["--update"] : ["--delay", $"{(isFirst ? 0 : dampenMs)}ms", "--update-both"];
         _ = ProgramRunner.Run(
             loop, options, request, Path.Combine(options.ToolDirectory ?? "/usr/sbin", "attrd_updater"),
-            ["--name", request.ResourceId, .. update, isGood ? "1" : "0"], AgentEnvironment.Inherited(),
-            static r => new Outcome(r.End.Code), outcome =>
-            {
-                state.Published = outcome.Rc == Ocf.Ok ? isGood : null;
-                done();
-            });
+            ["--name", name, .. update, value], AgentEnvironment.Inherited(),
+            static r => new Outcome(r.End.Code), outcome => done(outcome.Rc == Ocf.Ok));
     }
 
     internal sealed record Parameters(
-        string? Script, string? Process, int Rise, int Fall, bool BeginsFailed, int TimeoutMs, string User);
+        string? Script, string? Process, int Rise, int Fall, bool BeginsFailed, int TimeoutMs, string User)
+    {
+        public TrackedFile? File { get; init; }
+    }
+
+    internal sealed record TrackedFile(string Path, int Weight, int Initial);
 
     private sealed class State
     {
@@ -194,5 +254,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
         public long DampenMs { get; set; }
 
         public bool? Published { get; set; }
+
+        public long? PublishedScore { get; set; }
     }
 }

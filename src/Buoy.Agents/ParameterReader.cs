@@ -56,7 +56,8 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
 
     public int Number(string name, int low, int high)
     {
-        if (int.TryParse(Text(name), NumberStyles.None, CultureInfo.InvariantCulture, out int value) && value >= low
+        var style = low < 0 ? NumberStyles.AllowLeadingSign : NumberStyles.None;
+        if (int.TryParse(Text(name), style, CultureInfo.InvariantCulture, out int value) && value >= low
             && value <= high)
         {
             return value;

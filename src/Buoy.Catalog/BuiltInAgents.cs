@@ -207,6 +207,11 @@ public static class BuiltInAgents
         [
             Text("script", null, "Command", "A command for /bin/sh. Exit status 0 is success."),
             Text("process", null, "Process name", "In place of script: a process of this name must run."),
+            Text("file", null, "File with a number",
+                "In place of script: its number times weight must be above -254. The attribute NAME-score gets 100 "
+                    + "times that product, for a rule's score."),
+            Text("weight", "1", "Factor of the file's number", "The factor of the file's number. It may be negative."),
+            Text("initial", "0", "Number of a missing file", "The number that a missing file counts as."),
             Number("rise", 1, "Successes in a row", "So many successes in a row set the attribute to 1."),
             Number("fall", 1, "Failures in a row", "So many failures in a row set the attribute to 0."),
             Time("dampen", "0", "Time that a change must last",

@@ -538,17 +538,33 @@ public sealed class MigrateTests
 
     [Theory]
     [InlineData("track_file", "weight 0\ninit_file 0", "f", "not_defined f or f eq 0\n", null)]
-    [InlineData("vrrp_track_file", "", "f weight -254", "not_defined f or f eq 0\n", null)]
+    [InlineData("vrrp_track_file", "", "f weight -254", "weight=-254 ", null)]
     [InlineData("track_file", "weight 0 reverse", "f", "not_defined f or f eq 1\n", null)]
-    [InlineData("track_file", "weight 0\ninit_file 1", "f", "not_defined f or f eq 0\n", "init_file")]
-    [InlineData("track_file", "weight -20", "f", "rule -2000: f eq 0\n", "counts as 1")]
-    [InlineData("track_file", "", "f", null, "does not add")]
+    [InlineData("track_file", "weight 0\ninit_file 1 overwrite", "f", "not_defined f or f eq 0\n", "init_file")]
+    [InlineData("track_file", "weight -20", "f", "rule f-score: defined f-score\n", null)]
+    [InlineData("track_file", "weight 3 reverse\ninit_file 7", "f", "weight=-3 initial=7 ", null)]
+    [InlineData("track_file", "", "f", "not_defined f or f eq 0\n", null)]
     public void TrackedFile_BecomesACheck(string keyword, string defined, string tracked, string? rule, string? named)
     {
         var plan = Of($"{keyword} f {{\nfile /run/down\n{defined}\n}}\n" + Instance($"track_file {{ {tracked} }}"));
         Assert.Equal(rule is not null, plan.ClusterCrm.Contains("/run/down", StringComparison.Ordinal));
         Assert.Contains(rule ?? "", plan.ClusterCrm);
         Assert.Equal(named is null ? [] : [true], plan.Left.Select(l => l.Text.Contains(named!)));
+    }
+
+    [Fact]
+    public void FileCheck_BecomesTheServersAgent()
+    {
+        var plan = Of("track_file f {\nfile /run/down\n}\n" + Instance("") + """
+
+            virtual_server 192.0.2.20 80 {
+              real_server 192.0.2.31 8080 { weight 10
+                FILE_CHECK { track_file f
+                  weight -2
+                  dynamic } } }
+            """);
+        Assert.Contains("weight 10 agent-file /run/down -2 agent-inter 1s\n", plan.HaproxyCfg);
+        Assert.DoesNotContain(plan.Left, static left => left.Text.Contains("FILE_CHECK"));
     }
 
     [Theory]

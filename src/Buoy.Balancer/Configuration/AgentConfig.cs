@@ -14,6 +14,9 @@ public sealed record AgentConfig
     /// <summary><c>agent-inter</c>, or null to use <c>inter</c>.</summary>
     public int? Inter { get; init; }
 
+    /// <summary><c>agent-file</c>, or null if an agent is asked over the network.</summary>
+    public Health.AgentFile? File { get; init; }
+
     /// <summary>agent-send.</summary>
     public byte[] Send { get; init; } = [];
 }

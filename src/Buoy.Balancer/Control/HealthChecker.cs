@@ -75,7 +75,7 @@ public sealed partial class HealthChecker : IDisposable
 
         // A server that is not yet known to be healthy is checked at shorter intervals, and that also applies to the
         // first checks.
-        long shortest = all.Min(c => c.IsAgent ? Interval(c) : Next(c.Server));
+        long shortest = all.Min(c => c.IsAgent ? c.Interval : Next(c.Server));
         if (_config.Global.MaxSpreadChecks is { } max)
         {
             shortest = Math.Min(shortest, max);
@@ -83,7 +83,7 @@ public sealed partial class HealthChecker : IDisposable
 
         for (int i = 0; i < all.Count; i++)
         {
-            Schedule(all[i], shortest * i / all.Count);
+            Schedule(all[i], all[i].File is null ? shortest * i / all.Count : 0);
         }
     }
 
@@ -147,18 +147,6 @@ public sealed partial class HealthChecker : IDisposable
         var c = new ServerCheck(server, agent);
         (agent ? _agents : _checks).Add(server, c);
         return c;
-    }
-
-    private const long DefaultAgentInterval = 2000;
-
-    private static long Interval(ServerCheck c)
-    {
-        if (c.IsAgent)
-        {
-            return c.Server.Agent!.Config.Inter ?? DefaultAgentInterval;
-        }
-
-        return c.Server.Config.Inter;
     }
 
     private static long Next(ServerRuntime s) =>
@@ -227,16 +215,22 @@ public sealed partial class HealthChecker : IDisposable
         bool off = c.IsAgent ? !s.Agent!.Enabled : s.Health.InMaintenance || !s.CheckEnabled;
         if (off || (s.Address is null && s.Config.UnixPath is null))
         {
-            Schedule(c, Interval(c));
+            Schedule(c, c.Interval);
             return;
         }
 
         c.Began = EventLoop.NowMicros;
+        if (c.File is { } file)
+        {
+            End(c, file.Read(s.Config.Weight, s.UserWeight));
+            return;
+        }
+
         c.Connected = false;
         c.Ended = false;
         SetRunning(c, true);
         var t = s.Backend.Config.Timeouts;
-        long inter = Interval(c);
+        long inter = c.Interval;
         SetDeadline(c, t.Check is null ? inter : Math.Min(t.Connect ?? inter, inter));
         if (!c.IsAgent && s.CheckSection.Check == CheckKind.External)
         {
@@ -358,7 +352,7 @@ public sealed partial class HealthChecker : IDisposable
         var t = s.Backend.Config.Timeouts;
         if (t.Check is not null)
         {
-            long inter = Interval(c);
+            long inter = c.Interval;
             Extend(c, Math.Min(t.Connect ?? inter, inter));
         }
 
@@ -711,7 +705,7 @@ public sealed partial class HealthChecker : IDisposable
         var table = c.IsAgent ? _agents : _checks;
         if (table.ContainsKey(s))
         {
-            Schedule(c, Spread(c.IsAgent ? Interval(c) : Next(s)));
+            Schedule(c, Spread(c.IsAgent ? c.Interval : Next(s)));
         }
     }
 
@@ -721,7 +715,7 @@ public sealed partial class HealthChecker : IDisposable
         c.Fd = -1;
         Close(c);
         SetRunning(c, false);
-        Schedule(c, Spread(Interval(c)));
+        Schedule(c, Spread(c.Interval));
     }
 
     /// <summary>Returns the interval, randomly lengthened or shortened according to <c>spread-checks</c>.</summary>

@@ -10,8 +10,12 @@ namespace Buoy.Balancer.Control;
 /// <summary>The timers and the connection of one server's health check, or of its agent check.</summary>
 internal sealed class ServerCheck(ServerRuntime server, bool agent)
 {
+    private const int DefaultAgentInterval = 2000;
+
     public ServerRuntime Server => server;
     public bool IsAgent => agent;
+    public AgentFile? File => agent ? server.Agent!.Config.File : null;
+    public long Interval => agent ? server.Agent!.Config.Inter ?? DefaultAgentInterval : server.Config.Inter;
     public EventLoop.LoopTimer? Next { get; set; }
     public EventLoop.LoopTimer? Deadline { get; set; }
 

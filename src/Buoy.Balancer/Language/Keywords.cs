@@ -154,7 +154,7 @@ public static class Keywords
 
     /// <summary>Options of a <c>server</c> or <c>default-server</c> line.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Server { get; } = Table(
-        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt guid shard "
+        "agent-file hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt guid shard "
         + "agent-addr agent-check agent-inter agent-port agent-send no-agent-check check-send-proxy "
         + "no-check-send-proxy track observe error-limit on-error resolve-net resolve-opts "
         + "no-send-proxy-v2-ssl no-send-proxy-v2-ssl-cn "

@@ -208,6 +208,13 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
             throw Refusal($"this node has no interface {missing}. If you want it all the same: --force");
         }
 
+        // A script may have effects, so a dry run does not try it.
+        if (!force && !isDryRun && NewChecks.FirstFailing(o.Facts.Cib.Root, draft.Query().Root) is { } failing)
+        {
+            throw Refusal($"the new or changed check {failing} fails on this node. If it fails on all, its floating IP "
+                + "stops. Correct it, run this on a node where it passes, or use --force");
+        }
+
         // With a rule, the value may be meant for another node.
         static string? NicHere(CibPrimitive r)
         {

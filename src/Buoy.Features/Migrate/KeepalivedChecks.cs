@@ -17,6 +17,9 @@ internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed)
 
     public bool IsLink { get; init; }
 
+    /// <summary>Whether a file's number times <see cref="Weight"/> is added to the priority.</summary>
+    public bool HasNumber { get; init; }
+
     /// <inheritdoc cref="KeepalivedStatement.ChecksService"/>
     public bool ChecksService { get; init; }
 
@@ -137,47 +140,30 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         return $" dampen={Time((2 * ms) + skewMs)}";
     }
 
-    /// <summary>Converts a track_file into a check that succeeds while the file is missing or contains 0.</summary>
+    /// <summary>Converts a track_file into a check that reads its number, or without a weight tests it for 0.</summary>
     private TrackedCheck? TrackedFile(KeepalivedStatement entry, KeepalivedStatement tracker)
     {
-        const int Fault = -254;
-        var definition = file.Inner.Find(s => s.Name is "track_file" or "vrrp_track_file" && s.Value == entry.Name);
-        if (definition?.Mark().Take("file") is not { Value.Length: > 0 } path)
+        var ownWeight = entry.After("weight") is null ? null : entry;
+        if (KeepalivedTrackFile.Find(file, entry.Name, entry, ownWeight) is not { } tracked)
         {
-            entry.Refuse("this file does not define what track_file names");
             return null;
         }
 
-        var byDefault = definition.Take("weight");
-        var given = entry.After("weight") is null ? byDefault : entry;
-        int weight = given?.Number(int.MinValue, int.MaxValue, given.After("weight")) ?? 1;
-        bool isReversed = given?.Words.Contains("reverse") == true;
-        if (weight > 0 || (weight < 0 && isReversed))
+        if (tracked.Weight != 0)
         {
-            definition.MarkAll();
-            entry.Refuse("a check does not add a file's number to the priority; give it weight 0, or a negative one");
-            return null;
+            string initial = tracked.Initial == 0 ? "" : $" initial={tracked.Initial}";
+            string id = Declare(entry.Name, $"track_file {tracked.Factor}", Dampen(tracker), 1000,
+                $"{CrmText.Pair("file", tracked.Path)} weight={tracked.Factor}{initial}");
+            return new(id, tracked.Factor, IsReversed: false) { Entry = entry, HasNumber = true };
         }
 
-        if (weight is < 0 and > Fault)
+        string path = ShellWord.Quote(tracked.Path);
+        string script = tracked.Initial == 0 ? $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {path}"
+            : $"grep -Eqs '^[[:space:]]*[-+]?0+([^0-9]|$)' {path}";
+        return new(Declare(entry.Name, "track_file", "", 1000, CrmText.Pair("script", script)), 0, tracked.IsReversed)
         {
-            entry.Refuse("every number other than 0 in the file now counts as 1");
-        }
-
-        if (definition.Take("init_file") is { Value: not ("" or "0") } or { Words: [.., "overwrite"] })
-        {
-            definition.Find("init_file")!.Refuse("nothing writes the file at the start; a missing one counts as 0");
-        }
-
-        if (weight <= Fault)
-        {
-            weight = 0;
-        }
-
-        string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {ShellWord.Quote(path.Value)}";
-        return new TrackedCheck(
-            Declare(entry.Name, "track_file", weight == 0 ? "" : Dampen(tracker), 1000, CrmText.Pair("script", script)),
-            weight, isReversed) { Entry = entry };
+            Entry = entry,
+        };
     }
 
     private string? Resource(

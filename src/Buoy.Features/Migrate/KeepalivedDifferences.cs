@@ -12,7 +12,8 @@ internal sealed partial class KeepalivedDifferences(string firstCrm)
 
     private static readonly string[] OwnParameters =
     [
-        "nic", "script", "process", "user", "rise", "fall", "timeout", "init_fail", "on_active", "on_passive",
+        "file", "nic", "script", "process", "user", "rise", "fall", "timeout", "init_fail", "on_active",
+        "on_passive",
         "on_fault", "on_stop",
     ];
 

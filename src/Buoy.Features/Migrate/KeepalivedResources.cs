@@ -317,18 +317,23 @@ internal sealed class KeepalivedResources
     private void Rule(string unit, TrackedCheck check)
     {
         string ban = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
+        _crm.Add(check.Weight == 0 || check.HasNumber ? $"{ban} or {check.Id} eq {(check.IsReversed ? 1 : 0)}" : ban);
         if (check.Weight == 0)
         {
-            _crm.Add($"{ban} or {check.Id} eq {(check.IsReversed ? 1 : 0)}");
             return;
         }
 
-        _crm.Add(ban);
-
         // The weight needs a second constraint, because only the first rule of a constraint counts.
+        string weighted = $"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule";
+        if (check.HasNumber)
+        {
+            _crm.Add($"{weighted} {check.Id}-score: defined {check.Id}-score");
+            return;
+        }
+
         int score = check.Weight * Step * (check.IsReversed ? -1 : 1);
         int result = check.Weight > 0 ? 1 : 0;
-        _crm.Add($"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule {score}: {check.Id} eq {result}");
+        _crm.Add($"{weighted} {score}: {check.Id} eq {result}");
     }
 
     /// <summary>
@@ -337,7 +342,15 @@ internal sealed class KeepalivedResources
     /// </summary>
     private void Clamp(string unit, KeepalivedStatement instance, int[] priorities, List<TrackedCheck> checks)
     {
-        const int MaxChecks = 8;
+        const int MaxChecks = 8, MaxNumber = 253;
+        if (checks.Exists(static c => c.HasNumber))
+        {
+            // A file has too many values for that. All nodes get so much more that no sum is negative.
+            int reserve = checks.Sum(static c => c.HasNumber ? MaxNumber : Math.Abs(c.Weight));
+            _crm.Add($"location {_crm.Id($"{unit}-limit")} {unit} rule {reserve * Step}: defined #uname");
+            return;
+        }
+
         if (checks.Count > MaxChecks)
         {
             instance.Refuse($"with more than {MaxChecks} weights, their sum is not limited: below 0 it bans a node");
@@ -499,7 +512,8 @@ internal sealed class KeepalivedResources
                 scripts.Where(s => s.Name == role.Keyword).Select(KeepalivedScripts.Command)
                     .Concat(scripts.Where(static s => s.Name == "notify")
                         .Select(s => $"{KeepalivedScripts.Command(s)} {arguments} {role.State} {priority}"))))));
-            string faults = string.Join(' ', checks.Where(static c => c is { Weight: 0, IsReversed: false })
+            string faults = string.Join(' ', checks
+                .Where(static c => c is { Weight: 0, IsReversed: false } or { HasNumber: true })
                 .Select(static c => c.Id));
             Notify($"{tracker.Value}-notify", unit, parameters + CrmText.Pair("checks", faults)
                 + KeepalivedChecks.UserPair(scripts.Key) + CrmText.Pair("nic", string.Join(' ', nics))

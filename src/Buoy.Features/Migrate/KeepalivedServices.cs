@@ -12,7 +12,7 @@ internal static class KeepalivedServices
     /// <summary>Returns an empty string if no virtual server can be converted.</summary>
     public static string HaproxyCfg(KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes)
     {
-        string listeners = string.Concat(file.TakeAll("virtual_server").Select(s => Listener(s, nodes)));
+        string listeners = string.Concat(file.TakeAll("virtual_server").Select(s => Listener(file, s, nodes)));
 
         // IPVS keeps an idle connection for 15 minutes.
         if (listeners.Length == 0)
@@ -23,7 +23,7 @@ internal static class KeepalivedServices
         return StarterFiles.HaproxyDefaults.Replace(" 1m\n", " 15m\n", StringComparison.Ordinal) + listeners;
     }
 
-    private static string Listener(KeepalivedStatement s, IReadOnlyList<KeepalivedNode> nodes)
+    private static string Listener(KeepalivedStatement file, KeepalivedStatement s, IReadOnlyList<KeepalivedNode> nodes)
     {
         string Refuse(string why)
         {
@@ -77,6 +77,14 @@ internal static class KeepalivedServices
         string[] kinds = hasUdpCheck ? KeepalivedUdp.Checks : ["TCP_CHECK", "HTTP_GET", "SSL_GET"];
         text += SharedCheck(s, real, kinds);
         int heaviest = real.Select(static r => Weight(r) ?? 1).Append(HighestWeight).Max();
+        var files = real.ToDictionary(static r => r, r => FileCheck(file, r));
+        bool hasNumbers = files.Values.Any(static tracked => tracked is { Factor: not 0 });
+        bool ignoresWeights = algorithm?.Value is "rr" or "lc";
+        if (hasNumbers && (ignoresWeights || heaviest > HighestWeight))
+        {
+            (algorithm ?? s).Refuse($"with FILE_CHECK the servers get clients by their weights, up to {HighestWeight}");
+        }
+
         foreach (var (r, i) in real.Concat(s.TakeAll("sorry_server")).Select(static (r, i) => (r, i + 1)))
         {
             if (PortOf(r) == port)
@@ -89,11 +97,11 @@ internal static class KeepalivedServices
             }
 
             // rr and lc know no weights, but 0 takes a server out.
-            int? weight = algorithm?.Value is "rr" or "lc" && Weight(r) != 0 ? null : Weight(r);
+            int? weight = ignoresWeights && !hasNumbers && Weight(r) != 0 ? null : Weight(r);
             string scaledWeight = weight is { } w ? $" weight {((w * HighestWeight) + heaviest - 1) / heaviest}" : "";
             string backup = r.Name == "sorry_server" ? " backup" : "";
             text += $"  server s{i} {Endpoint(r.Address(r.Value), PortOf(r))}{scaledWeight}"
-                + $"{Check(s, r, r.Find(kinds))}{backup}\n";
+                + $"{Check(s, r, r.Find(kinds))}{AgentFile(files.GetValueOrDefault(r), heaviest)}{backup}\n";
         }
 
         return text + "\n";
@@ -110,6 +118,42 @@ internal static class KeepalivedServices
         }
 
         return persistence;
+    }
+
+    private static KeepalivedTrackFile? FileCheck(KeepalivedStatement file, KeepalivedStatement server)
+    {
+        if (server.Take("FILE_CHECK") is not { } check)
+        {
+            return null;
+        }
+
+        check.Take("dynamic");
+        string name = check.Take("track_file")?.Value ?? "";
+        var tracked = KeepalivedTrackFile.Find(file, name, check, check.Take("weight"));
+        if (tracked is { Weight: 0, IsReversed: true })
+        {
+            check.Refuse("agent-file cannot take a server down at the number 0, so the file is not read");
+            return null;
+        }
+
+        if (tracked is { Initial: not 0 })
+        {
+            check.Refuse("nothing writes the file at the start; a missing one counts as 0");
+        }
+
+        return tracked;
+    }
+
+    /// <summary>The factor shrinks as the weights do, but not to 0, which has another meaning.</summary>
+    private static string AgentFile(KeepalivedTrackFile? tracked, int heaviest)
+    {
+        if (tracked is null)
+        {
+            return "";
+        }
+
+        long size = ((Math.Abs((long)tracked.Factor) * HighestWeight) + heaviest - 1) / heaviest;
+        return $" agent-file {ShellWord.Quote(tracked.Path)} {Math.Sign(tracked.Factor) * size} agent-inter 1s";
     }
 
     private static int? Weight(KeepalivedStatement server) => server.Take("weight")?.Number(0, 65535);

@@ -29,7 +29,7 @@ public static partial class UnclassifiedChecks
                           where MayHaveData(address)
                           select new ServiceCheck(check, address);
         return Candidates(cib, resources)
-            .Where(static c => !ScriptHeuristics.IsMaintenanceFile(c.Check.Value("script") ?? "")).Concat(ofPrimaries);
+            .Where(static c => !IsMaintenanceFile(c.Check)).Concat(ofPrimaries);
     }
 
     /// <summary>
@@ -106,8 +106,11 @@ public static partial class UnclassifiedChecks
             ties.Value.Of(address.Id).Any(id => resources.Find(id) is { IsBalancer: true });
     }
 
+    private static bool IsMaintenanceFile(CibPrimitive check) =>
+        check.Value("file") is not null || ScriptHeuristics.IsMaintenanceFile(check.Value("script") ?? "");
+
     private static bool MayAskService(CibPrimitive check) =>
-        check.Value("script") is not { } script || !ScriptHeuristics.AsksNoService(script);
+        check.Value("script") is { } script ? !ScriptHeuristics.AsksNoService(script) : check.Value("file") is null;
 
     private static bool AsksForRole(CibPrimitive check) => Role().IsMatch($"{check.Id} {check.Value("script")}");
 

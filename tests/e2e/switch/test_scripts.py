@@ -77,6 +77,30 @@ def test_master_has_the_last_word_in_a_cold_start(stack):
     site.await_scripts(site.second, "BACKUP")
 
 
+@pytest.mark.parametrize("stack", ["buoy", "keepalived"])
+@pytest.mark.parametrize("weight", ["-2", "2 reverse"], ids=["negative", "reverse"])
+def test_number_in_a_tracked_file_changes_the_priority(stack, weight):
+    conf = "track_file load {; file /run/load; };" + instance(f"track_file {{; load weight {weight}; }}",
+                                                              priorities="150|100")
+    site = Site(stack, conf, prepare=lambda node: node.write("/run/load", "0\n"))
+    site.first.shell("echo 20 >/run/load")
+    assert not until(8, lambda: site.has_address(site.second))
+    site.first.shell("echo 100 >/run/load")
+    site.await_owner(site.second)
+    # The lowest priority still serves if the other node has a fault.
+    site.second.shell("echo 127 >/run/load")
+    site.await_owner(site.first)
+
+
+def test_new_check_that_fails_is_refused():
+    site = Site("buoy", instance())
+    for number in 1, 2:
+        conf = script(command="script /usr/bin/false") + instance(TRACKS)
+        site.first.write(f"/root/n{number}.conf", expand(conf, number))
+    status, said = site.first.attempt("buoy migrate --apply n1.conf n2.conf")
+    assert status == 1 and "check alive fails on this node" in said and site.has_address(site.first), said
+
+
 @pytest.mark.parametrize("stack", STORED)
 def test_changed_parameter_of_a_stored_cluster_runs_no_script(stack):
     site = Site(stack, instance(NOTIFY, states=BACKUPS))

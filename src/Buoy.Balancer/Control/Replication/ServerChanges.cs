@@ -204,7 +204,7 @@ internal sealed class ServerChanges(ControlPlane plane)
         s.Config.Check ? Setting(s, "check-port", $"{s.CheckPort}") : null,
         s.CheckAddress is null ? null : Setting(s, "check-addr", $"{s.CheckAddress}"),
         s.Agent?.Address is null ? null : Setting(s, "agent-addr", $"{s.Agent.Address}"),
-        s.Agent is null ? null : Setting(s, "agent-port", $"{s.Agent.Port}"),
+        s.Agent is null or { Port: 0 } ? null : Setting(s, "agent-port", $"{s.Agent.Port}"),
         s.Agent is null ? null : Switch(s, "agent", s.Agent.Enabled),
     ]).OfType<Change>();
 

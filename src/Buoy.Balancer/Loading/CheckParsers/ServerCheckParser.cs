@@ -43,6 +43,9 @@ internal static class ServerCheckParser
                     : $"'check-proto' :  unknown MUX protocol '{context[i]}'.");
             case "agent-check":
                 return server with { Agent = server.AgentSettings };
+            case "agent-file":
+                var withFile = server.AgentSettings with { File = FileOf(context, context[++i], context[++i]) };
+                return server with { AgentSettings = withFile, Agent = withFile };
             case "no-agent-check":
                 return server with { Agent = null };
             case "agent-addr" or "agent-port" or "agent-inter" or "agent-send":
@@ -126,7 +129,7 @@ internal static class ServerCheckParser
             return "a server with track gets its state from the other server. Remove init-state.";
         }
 
-        if (server.Agent is { Port: 0 })
+        if (server.Agent is { Port: 0, File: null })
         {
             return $"server {server.Name} has agent-check, but no port for it. Add agent-port.";
         }
@@ -210,6 +213,16 @@ internal static class ServerCheckParser
         }
 
         return networks;
+    }
+
+    private static Health.AgentFile FileOf(LoadingContext context, string path, string factor)
+    {
+        if (!int.TryParse(factor, System.Globalization.CultureInfo.InvariantCulture, out int number))
+        {
+            throw new ConfigurationException("'agent-file' expects a file and a factor, as in /run/drain -1.");
+        }
+
+        return new(Path.GetFullPath(context.FilePath(path)), number);
     }
 
     private static ServerConfig With(ServerConfig server, AgentConfig agent) =>
