@@ -62,11 +62,19 @@ public sealed record NodeAlerts(IReadOnlyList<SenderState> Recipients);
 
 /// <param name="Turn">Zero without a failure. Otherwise it is above that of each node that has failed before.</param>
 /// <param name="Error">Why the node's last delivery has failed. It never quotes the target.</param>
-public sealed record SenderState(string Recipient, long Turn, string? Error);
+public sealed record SenderState(string Recipient, long Turn, string? Error)
+{
+    /// <summary>The end of the recipient's Retry-After, in seconds since 1970. It holds for all nodes.</summary>
+    public long PausedUntil { get; init; }
+}
 
 /// <param name="Recipient">As <see cref="AlertRecipient.ToString"/> names it.</param>
-/// <param name="Error">Null if the message was delivered.</param>
-public sealed record AlertOutcome(string Recipient, string Node, string? Error);
+/// <param name="Error">Null if the recipient has taken the message.</param>
+public sealed record AlertOutcome(string Recipient, string Node, string? Error)
+{
+    /// <summary>Only in a test: the evidence or the error, with the recipient's own words.</summary>
+    public string? Report { get; init; }
+}
 
 /// <summary>What any user may know about the alerts.</summary>
 /// <param name="MutedUntil">In seconds since 1970.</param>
@@ -74,7 +82,11 @@ public sealed record AlertOutcome(string Recipient, string Node, string? Error);
 /// <param name="Failures">Each node's error, for the recipients that no member reaches.</param>
 public sealed record AlertReport(
     IReadOnlyList<string> Recipients, long MutedUntil, IReadOnlyList<string> Nodes,
-    IReadOnlyList<AlertOutcome> Failures);
+    IReadOnlyList<AlertOutcome> Failures)
+{
+    /// <summary>Each node's last error, also where another node reaches the recipient.</summary>
+    public IReadOnlyList<AlertOutcome>? Errors { get; init; }
+}
 
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(List<AlertRecipient>))]

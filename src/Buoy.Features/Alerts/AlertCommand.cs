@@ -57,7 +57,8 @@ internal static class AlertCommand
         command.Add(json);
         command.SetAction(p => RunAsRoot("list", task =>
         {
-            var failures = task.Daemon.Membership().Alerts?.Failures ?? [];
+            var report = task.Daemon.Membership().Alerts;
+            var failures = report?.Errors ?? report?.Failures ?? [];
             var rows = Ask(task, AlertRequest.List).ConvertAll(r => new ListedRecipient(
                 r.Id, r.Kind, r.Target, failures.FirstOrDefault(failure => failure.Recipient == $"{r}")?.Error));
             Print(rows, p.GetValue(json) ? DailyJson.Default.ListListedRecipient : null,
@@ -251,7 +252,8 @@ internal static class AlertCommand
 
             foreach (var outcome in JsonSerializer.Deserialize(json, AlertJson.Default.ListAlertOutcome)!)
             {
-                Console.WriteLine($"{outcome.Recipient} from {outcome.Node}: {outcome.Error ?? "delivered"}");
+                string result = outcome.Report ?? outcome.Error ?? "sent";
+                Console.WriteLine($"{outcome.Recipient} from {outcome.Node}: {result}");
                 outcomes.Add(outcome);
             }
         }

@@ -1,28 +1,22 @@
-using System.Net;
-using System.Net.Http.Headers;
-using System.Net.Security;
-using System.Net.Sockets;
-using System.Security.Authentication;
 using System.Text;
 using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
-using Buoy.Features.Probes;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
+using Microsoft.Win32.SafeHandles;
 
 namespace Buoy.Features.Alerts;
 
-/// <summary>
-/// Delivers a message. Its errors reach the log and the status, so they quote no exception's text and no program's
-/// output: either could hold a URL.
-/// </summary>
-/// <param name="directory">Where a program's input lies while it runs.</param>
+/// <summary>Delivers a message.</summary>
+/// <param name="directory">Where a program's input and output lie while it runs.</param>
 public sealed class AlertCourier(string directory)
 {
     private const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /// <summary>The limit of each attempt to connect, and then of the request. A program gets twice as long.</summary>
+    private const int MaxOutputBytes = 300;
+
+    /// <summary>The limit of a request. A program gets twice as long.</summary>
     public int LimitSeconds { get; init; } = 10;
 
     /// <summary>Returns the path of this machine's sendmail, or null.</summary>
@@ -39,8 +33,8 @@ public sealed class AlertCourier(string directory)
         return work();
     });
 
-    /// <summary>Returns why the delivery has failed, or null. It never throws, and never blocks the caller.</summary>
-    public async Task<string?> Deliver(AlertDelivery delivery, string node)
+    /// <summary>It never throws, and never blocks the caller.</summary>
+    public async Task<Receipt> Deliver(AlertDelivery delivery, string node)
     {
         // Nothing can interrupt the resolver, or a read from a disk that hangs.
         int seconds = 4 * LimitSeconds;
@@ -50,165 +44,78 @@ public sealed class AlertCourier(string directory)
         }
         catch (TimeoutException)
         {
-            return $"no result within {seconds} s";
+            return Receipt.Failure($"no result within {seconds} s");
         }
         catch (ThreadShortageException e)
         {
-            return e.Message;
+            return Receipt.Failure(e.Message);
         }
         catch (Exception e)
         {
-            return $"an error of the node ({e.GetType().Name})";
+            return Receipt.Failure($"an error of the node ({e.GetType().Name})");
         }
     }
 
-    private static HttpRequestMessage Request(Uri url, string? json)
-    {
-        var request = new HttpRequestMessage(json is null ? HttpMethod.Get : HttpMethod.Post, url);
-        request.Headers.TryAddWithoutValidation("User-Agent", "buoy-alert");
-        if (url.UserInfo != "")
-        {
-            byte[] credentials = Encoding.UTF8.GetBytes(Uri.UnescapeDataString(url.UserInfo));
-            request.Headers.Authorization = new("Basic", Convert.ToBase64String(credentials));
-        }
-
-        if (json is not null)
-        {
-            request.Content = new StringContent(json, new MediaTypeHeaderValue("application/json"));
-        }
-
-        return request;
-    }
-
-    private string? Send(AlertDelivery delivery, string node)
+    private Receipt Send(AlertDelivery delivery, string node)
     {
         var text = new AlertText(delivery, node);
         string target = delivery.Recipient.Target;
         return delivery.Recipient.Kind switch
         {
-            RecipientKind.Webhook => Call(new Uri(target), text.ToJson()),
-            RecipientKind.Heartbeat => Call(new Uri(target), json: null),
+            RecipientKind.Webhook =>
+                WebhookClient.Call(new(target), WebhookRequest.Of(new(target), text), LimitSeconds),
+            RecipientKind.Heartbeat => WebhookClient.Call(new(target), post: null, LimitSeconds),
             RecipientKind.Command => Run("the program", target, [], text.ToJson()),
             _ when FindSendmail() is { } sendmail => Run("sendmail", sendmail, ["-i", target], text.ToMail()),
-            _ => "sendmail is not installed",
+            _ => Receipt.Failure("sendmail is not installed"),
         };
     }
 
-    private string? Call(Uri url, string? json)
+    /// <summary>With a file in place of a pipe, neither we nor the program can block the other.</summary>
+    private FileStream NamelessFile()
     {
-        IPAddress[] addresses;
-        try
-        {
-            addresses = Dns.GetHostAddresses(url.IdnHost);
-        }
-        catch (Exception e) when (e is SocketException or ArgumentException)
-        {
-            return "its host name has no address";
-        }
-
-        // One address of each family is tried, so that a broken IPv6 route leaves time for IPv4.
-        string? error = "its host name has no address";
-        foreach (var family in addresses.GroupBy(static address => address.AddressFamily))
-        {
-            using var socket = Connect(new IPEndPoint(family.Shuffle().First(), url.Port), out error);
-            if (socket is not null)
-            {
-                return Exchange(socket, url, json);
-            }
-        }
-
-        return error;
-    }
-
-    private Socket? Connect(IPEndPoint server, out string? error)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(LimitSeconds));
-        Socket? socket = null;
-        try
-        {
-            socket = new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            using var abort = limit.Token.Register(socket.Dispose);
-            socket.Connect(server);
-            error = null;
-            return socket;
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            socket?.Dispose();
-            error = $"no connection within {LimitSeconds} s";
-            if (!limit.IsCancellationRequested && e is SocketException refusal)
-            {
-                error = $"no connection ({new SocketException((int)refusal.SocketErrorCode).Message})";
-            }
-
-            return null;
-        }
-    }
-
-    private string? Exchange(Socket socket, Uri url, string? json)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(LimitSeconds));
-        using var abort = limit.Token.Register(socket.Dispose);
-        using var tls = url.Scheme == "https" ? new ProbeTls() : null;
-        string missing = "no TLS handshake";
-        try
-        {
-            using var plain = new NetworkStream(socket);
-            using var encrypted = tls is null ? null : new SslStream(plain);
-            encrypted?.AuthenticateAsClient(tls!.Options(url.IdnHost));
-
-            missing = "no response";
-            using var client = ProbeClient.ClientOn((Stream?)encrypted ?? plain);
-            using var request = Request(url, json);
-            using var response = client.Send(request, limit.Token);
-            return response.IsSuccessStatusCode ? null : $"status {(int)response.StatusCode}";
-        }
-        catch (AuthenticationException) when (tls?.Refusal is { } refusal)
-        {
-            return ProbeClient.Printable(refusal);
-        }
-        catch (Exception) when (limit.IsCancellationRequested)
-        {
-            return $"{missing} within {LimitSeconds} s";
-        }
-        catch (Exception e) when (e is SocketException or IOException or AuthenticationException
-            or HttpRequestException)
-        {
-            return missing;
-        }
-    }
-
-    private string? Run(string name, string program, string[] arguments, string input)
-    {
-        if (!File.Exists(program))
-        {
-            return $"{name} is not installed";
-        }
-
-        // With a file in place of a pipe, a program that reads nothing cannot block the write.
         string path = Path.Combine(directory, $"alert-{Guid.NewGuid():N}");
-        using var file = new FileStream(path, new FileStreamOptions
+        var file = new FileStream(path, new FileStreamOptions
         {
             Mode = FileMode.CreateNew, Access = FileAccess.ReadWrite, UnixCreateMode = AtomicFile.OwnerOnly,
         });
         File.Delete(path);
-        RandomAccess.Write(file.SafeFileHandle, Encoding.UTF8.GetBytes(input), 0);
-        using var nowhere = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-        int output = nowhere.DangerousGetHandle().ToInt32();
+        return file;
+    }
+
+    private Receipt Run(string name, string program, string[] arguments, string text)
+    {
+        if (!File.Exists(program))
+        {
+            return Receipt.Failure($"{name} is not installed");
+        }
+
+        using var input = NamelessFile();
+        using var output = NamelessFile();
+        RandomAccess.Write(input.SafeFileHandle, Encoding.UTF8.GetBytes(text), 0);
+        int outputFd = output.SafeFileHandle.DangerousGetHandle().ToInt32();
         try
         {
             using var process = SpawnedProcess.Start(program, arguments,
-                [$"PATH={SearchPath}", "HOME=/root", "LANG=C.UTF-8"], output, output,
-                stdin: file.SafeFileHandle.DangerousGetHandle().ToInt32());
-            return Await(name, process);
+                [$"PATH={SearchPath}", "HOME=/root", "LANG=C.UTF-8"], outputFd, outputFd,
+                stdin: input.SafeFileHandle.DangerousGetHandle().ToInt32());
+            var receipt = Await(name, process);
+            return receipt with { Words = EndOf(output.SafeFileHandle) };
         }
         catch (LinuxException)
         {
-            return $"{name} cannot be started";
+            return Receipt.Failure($"{name} cannot be started");
         }
     }
 
-    private string? Await(string name, PidFd process)
+    private static string EndOf(SafeFileHandle file)
+    {
+        byte[] end = new byte[MaxOutputBytes];
+        long offset = Math.Max(0, RandomAccess.GetLength(file) - end.Length);
+        return Encoding.UTF8.GetString(end, 0, RandomAccess.Read(file, end, offset));
+    }
+
+    private Receipt Await(string name, PidFd process)
     {
         int seconds = 2 * LimitSeconds;
         if (!process.WaitForEnd(seconds * 1000))
@@ -216,14 +123,15 @@ public sealed class AlertCourier(string directory)
             _ = process.SignalGroup(ProcessControl.SigKill);
             _ = process.WaitForEnd(LimitSeconds * 1000);
             _ = process.TryReap();
-            return $"{name} did not end within {seconds} s";
+            return Receipt.Failure($"{name} did not end within {seconds} s");
         }
 
+        // A mail server may accept a mail and bounce it later, so an exit status is no evidence of a delivery.
         return process.TryReap() switch
         {
-            { Signalled: false, Code: 0 } => null,
-            { Signalled: false, Code: var code } => $"{name} exited with {code}",
-            _ => $"{name} was killed",
+            { Signalled: false, Code: 0 } => new(false, $"handed to {name}"),
+            { Signalled: false, Code: var code } => Receipt.Failure($"{name} exited with {code}"),
+            _ => Receipt.Failure($"{name} was killed"),
         };
     }
 }

@@ -143,6 +143,7 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
     {
         var recipients = _planner.Book.Recipients;
         string node = _engine.LocalNodeName;
+        bool isEncrypted = _engine.IsEncrypted;
         var status = await AlertCourier.OnOwnThread(_sampleStatus);
         var outcomes = await Task.WhenAll(recipients.Select(TestOne).ToList());
         return JsonSerializer.Serialize([.. outcomes], AlertJson.Default.ListAlertOutcome);
@@ -154,13 +155,12 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
                 return new($"{recipient}", node, "its daemon gives no status");
             }
 
-            string? error = await _courier.Deliver(new(recipient, status, []) { IsTest = true }, node);
-            if (error is null)
-            {
-                Post(() => _planner.OnTestPassed(recipient.Id));
-            }
+            var receipt = await _courier.Deliver(new(recipient, status, []) { IsTest = true }, node);
+            Post(() => _planner.OnTest(recipient.Id, receipt, Now));
 
-            return new($"{recipient}", node, error);
+            // The words may hold a URL, and the response may cross the ring.
+            string words = receipt.Words is null || !isEncrypted ? "" : $", and says: {receipt.Words}";
+            return new($"{recipient}", node, receipt.Error) { Report = receipt.Text + words };
         }
     }
 
@@ -320,14 +320,14 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
         }), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
-    private void Deliver(AlertDelivery delivery) => When(_courier.Deliver(delivery, _engine.LocalNodeName), error =>
+    private void Deliver(AlertDelivery delivery) => When(_courier.Deliver(delivery, _engine.LocalNodeName), receipt =>
     {
-        if (error is not null)
+        if (receipt.Error is { } error)
         {
             AlertLog.AlertFails(_daemon.Logger, delivery.Recipient, error);
         }
 
-        if (_planner.OnResult(delivery, error, Now) is { } record)
+        if (_planner.OnResult(delivery, receipt.Error, Now, receipt.RetryAfter) is { } record)
         {
             AlertLog.AlertSent(_daemon.Logger, delivery.Recipient, delivery.Status.Summary.State);
             Put(_store.Record(_engine.LocalNodeId, record));
@@ -335,7 +335,7 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
         }
     });
 
-    private void When(Task<string?> task, Action<string?> done) => _ = task.ContinueWith(
+    private void When<T>(Task<T> task, Action<T> done) => _ = task.ContinueWith(
         _ => Post(() => done(task.GetAwaiter().GetResult())),
         CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 

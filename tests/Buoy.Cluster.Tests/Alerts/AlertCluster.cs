@@ -34,6 +34,8 @@ internal sealed class AlertCluster
     /// <summary>The nodes whose deliveries fail.</summary>
     public HashSet<uint> Failing { get; } = [];
 
+    public TimeSpan RetryAfter { get; set; }
+
     public int Attempts { get; private set; }
 
     public IEnumerable<string> Messages => Got.Select(static got => string.Join(' ', got.Delivery.Status.Marks));
@@ -110,7 +112,7 @@ internal sealed class AlertCluster
             Got.Add((Seconds, node, delivery));
         }
 
-        if (_planners[node].OnResult(delivery, error, Now) is not { } record)
+        if (_planners[node].OnResult(delivery, error, Now, RetryAfter) is not { } record)
         {
             Change(members, static book => book);
             return;

@@ -30,6 +30,7 @@ public sealed class AlertCourierTests : IDisposable
     [Theory]
     [InlineData("HTTP/1.1 204 No Content\r\n\r\n", null)]
     [InlineData("HTTP/1.1 301 Moved\r\nlocation: /secret/\r\n\r\n", "status 301")]
+    [InlineData("HTTP/1.1 200 OK\r\n\r\nOK (not found)", "status 200, but its response is a refusal")]
     [InlineData("no route for /secret\r\n\r\n", "no response")]
     public async Task Heartbeat_IsAGet_AndItsErrorHasNoUrl(string response, string? error)
     {
@@ -42,9 +43,21 @@ public sealed class AlertCourierTests : IDisposable
         }
 
         await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes(response), Cancel);
+        client.Close();
         Assert.Equal(error, await result);
         Assert.Equal("GET /secret?status=up HTTP/1.1", _request[0]);
         Assert.Contains("Authorization: Basic YTpiQA==", _request);
+    }
+
+    [Fact]
+    public async Task Refusal_HasItsWordsAndItsPause()
+    {
+        var result = Send(RecipientKind.Heartbeat, $"http://{_server}/secret");
+        using var client = await _listener.AcceptTcpClientAsync(Cancel);
+        await client.GetStream().WriteAsync(
+            "HTTP/1.1 429 No\r\nRetry-After: 90\r\nContent-Length: 10\r\n\r\nslow\ndown\n"u8.ToArray(), Cancel);
+        var receipt = await result;
+        Assert.Equal(("status 429", "slow down", 90), (receipt.Error, receipt.Words, receipt.RetryAfter.TotalSeconds));
     }
 
     [Fact]
@@ -118,7 +131,10 @@ public sealed class AlertCourierTests : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    private Task<string?> Deliver(string kind, string target, int limit = 30)
+    private async Task<string?> Deliver(string kind, string target, int limit = 30) =>
+        (await Send(kind, target, limit)).Error;
+
+    private Task<Receipt> Send(string kind, string target, int limit = 30)
     {
         var status = new StatusSample("site", new(ServiceState.Ok, "fine"), ["OK: fine"], static () => "{}");
         return new AlertCourier(_directory) { LimitSeconds = limit }

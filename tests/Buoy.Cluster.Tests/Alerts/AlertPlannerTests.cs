@@ -105,6 +105,15 @@ public sealed class AlertPlannerTests
     }
 
     [Fact]
+    public void RetryAfter_HoldsForAllNodes()
+    {
+        _cluster.Failing.Add(1);
+        _cluster.RetryAfter = TimeSpan.FromMinutes(10);
+        Assert.Equal(1, _cluster.Run("a", 600).Attempts);
+        Assert.Single(_cluster.Run("a", 60).Got);
+    }
+
+    [Fact]
     public void Mute_DropsIncidents_AndKeepsALastingProblem()
     {
         _cluster.Mute(600);

@@ -71,6 +71,60 @@ public sealed class AlertTextTests
         Assert.Equal(isIncident, Incident.Of([record], [], TimeSpan.Zero).Count == 1);
     }
 
+    [Theory]
+    [InlineData("https://hooks.slack.com/services/a", ChatService.General, "\"state\":")]
+    [InlineData("https://discord.com/api/webhooks/1/a", ChatService.Discord, "\"allowed_mentions\":{\"parse\":[]}")]
+    [InlineData("https://discord.com/api/webhooks/1/a/slack", ChatService.General, "\"text\":")]
+    [InlineData("https://notdiscord.com/a", ChatService.General, "\"text\":")]
+    [InlineData("https://chat.googleapis.com/v1/spaces/a/messages?key=b", ChatService.GoogleChat, "{\"text\":")]
+    [InlineData("https://prod-1.westus.logic.azure.com/workflows/a", ChatService.Teams, "\"TextRun\"")]
+    [InlineData("https://ntfy.sh/a", ChatService.Ntfy, "site: größe")]
+    [InlineData("https://ntfy.sh/a?tpl=yes", ChatService.General, "\"text\":")]
+    [InlineData("https://push.example.com/a#ntfy", ChatService.Ntfy, "site: größe")]
+    public void Webhook_GetsTheBodyOfItsService(string url, ChatService service, string part)
+    {
+        var request = WebhookRequest.Of(new(url), TextOf(Odd + "{{DATE(x)}}" + new string('東', 9000)));
+        Assert.Equal(service, request.Service);
+        Assert.Contains(part, request.Body);
+        Assert.Equal(service == ChatService.General, request.Body.Contains("\"state\""));
+        Assert.All(request.Headers, static header => Assert.Matches("^[ -~]*$", header.Value));
+        int limit = service switch { ChatService.General => int.MaxValue, ChatService.Ntfy => 4096, _ => 28_000 };
+        Assert.InRange(Encoding.UTF8.GetByteCount(request.Body), 1, limit);
+    }
+
+    [Fact]
+    public void Discord_GetsAShortText_AndIsAskedToConfirm()
+    {
+        var request = WebhookRequest.Of(new("https://discord.com/a?thread_id=1"), TextOf(new string('a', 9000)));
+        using var json = JsonDocument.Parse(request.Body);
+        Assert.InRange(json.RootElement.GetProperty("content").GetString()!.Length, 1900, 2000);
+        Assert.Equal("?thread_id=1&wait=true", request.Url.Query);
+    }
+
+    [Theory]
+    [InlineData(ChatService.General, 200, "ok", false, "delivered")]
+    [InlineData(ChatService.General, 200, "<html>Log in</html>", false, "accepted with status 200")]
+    [InlineData(ChatService.General, 200, "{\"ok\":false}", true, "status 200, but")]
+    [InlineData(ChatService.Discord, 200, "{\"id\":\"1\"}", false, "delivered")]
+    [InlineData(ChatService.Teams, 202, "", false, "accepted for later")]
+    [InlineData(ChatService.Teams, 200, "Webhook message delivery failed", true, "status 200, but")]
+    public void Response_IsJudgedByEvidence(ChatService service, int status, string body, bool fails, string text)
+    {
+        var receipt = Receipt.Of(service, status, body);
+        Assert.Equal(fails, receipt.IsFailure);
+        Assert.StartsWith(text, receipt.Text);
+    }
+
+    [Fact]
+    public void Headline_NamesTheIncident()
+    {
+        var crash = new FailoverRecord { Cause = "lb1 was lost", Steps = [new("haproxy start done on lb2", 1)] };
+        var status = AlertCluster.Status("") with { Lines = ["OK: fine"] };
+        var delivery = new AlertDelivery(
+            new("a", RecipientKind.Mail, "root", 0), status, Incident.Of([crash], [], TimeSpan.Zero));
+        Assert.Equal("site: lb1 was lost. Now OK: fine", new AlertText(delivery, "lb2").Subject);
+    }
+
     private static AlertText TextOf(string line)
     {
         var status = AlertCluster.Status("a") with { Lines = [line], Json = static () => """{"state":"Warning"}""" };

@@ -151,7 +151,9 @@ def test_recipients_are_added_and_removed():
     assert status == 1 and TOKEN not in said
 
     status, said = first.attempt("buoy alert test")
-    assert status == 1 and "from lb2: the program is not installed" in said and said.count(": delivered") == 7, said
+    assert status == 1 and "from lb2: the program is not installed" in said, said
+    assert (said.count(": handed to sendmail"), said.count(": handed to the program")) == (2, 1), said
+    assert "1 of 8 deliveries failed" in said and "not installed" in first.shell("buoy alert list"), said
     assert sorted((message["sender"], message["test"]) for message in receiver.messages) == [
         ("lb1", True), ("lb2", True)]
     assert second.file("/root/mails").read_text().startswith("-i ops@example.com\nTo: ops@example.com\nSubject: Test")

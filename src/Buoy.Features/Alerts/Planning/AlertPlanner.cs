@@ -96,7 +96,8 @@ public sealed class AlertPlanner(uint self)
         foreach (var recipient in Book.Recipients)
         {
             var attempts = _attempts[recipient.Id];
-            bool mustWait = attempts.IsUnderWay || now.Ms < attempts.NotBefore || now.Ms < _quietUntil;
+            bool mustWait = attempts.IsUnderWay || now.Ms < attempts.NotBefore || now.Ms < _quietUntil
+                || IsPaused(recipient.Id, now);
             if (!mustWait && SenderOf(recipient.Id) == self && Plan(recipient, status, now) is { } delivery)
             {
                 attempts.IsUnderWay = true;
@@ -108,7 +109,8 @@ public sealed class AlertPlanner(uint self)
     }
 
     /// <summary>Returns this node's new record for all nodes' books, or null if there is nothing to store.</summary>
-    public DeliveryRecord? OnResult(AlertDelivery delivery, string? error, AlertTime now)
+    /// <param name="retryAfter">How long a recipient that has refused wants no request from any node.</param>
+    public DeliveryRecord? OnResult(AlertDelivery delivery, string? error, AlertTime now, TimeSpan retryAfter = default)
     {
         string id = delivery.Recipient.Id;
         var attempts = _attempts[id];
@@ -117,6 +119,7 @@ public sealed class AlertPlanner(uint self)
         {
             long lastTurn = Candidates(id).Select(static node => node.State.Turn).DefaultIfEmpty().Max();
             attempts.Fail(error, lastTurn + 1, now.Ms);
+            attempts.Pause(retryAfter, now);
             return null;
         }
 
@@ -140,8 +143,19 @@ public sealed class AlertPlanner(uint self)
     /// <summary>The samples stop, so nothing is known of the time until the next one.</summary>
     public void OnPause() => _watch = new();
 
-    /// <summary>A test has reached the recipient, so this node's last failure is over.</summary>
-    public void OnTestPassed(string recipient) => _attempts[recipient].Clear();
+    /// <summary>A test is the latest evidence of whether this node reaches the recipient.</summary>
+    public void OnTest(string recipient, Receipt receipt, AlertTime now)
+    {
+        var attempts = _attempts[recipient];
+        if (receipt.Error is not { } error)
+        {
+            attempts.Clear();
+            return;
+        }
+
+        attempts.Note(error);
+        attempts.Pause(receipt.RetryAfter, now);
+    }
 
     /// <summary>Returns null if there is no recipient.</summary>
     public AlertReport? Report(Func<uint, string> nameOf)
@@ -158,8 +172,13 @@ public sealed class AlertPlanner(uint self)
             where nodes.TrueForAll(static node => node.State.Error is not null)
             from node in nodes
             select new AlertOutcome($"{recipient}", nameOf(node.Node), node.State.Error);
+        var errors =
+            from recipient in Book.Recipients
+            from node in Candidates(recipient.Id)
+            where node.State.Error is not null
+            select new AlertOutcome($"{recipient}", nameOf(node.Node), node.State.Error);
         return new([.. Book.Recipients.Select(static recipient => $"{recipient}")], Book.MutedUntil,
-            [.. complete.Select(nameOf)], [.. failures]);
+            [.. complete.Select(nameOf)], [.. failures]) { Errors = [.. errors] };
     }
 
     private static bool IsCritical(StatusSample status) => status.Summary.State == ServiceState.Critical;
@@ -169,6 +188,10 @@ public sealed class AlertPlanner(uint self)
 
     private static bool IsRecent(Incident incident, AlertTime now) =>
         now.Seconds - incident.At.ToUnixTimeSeconds() < IncidentSeconds;
+
+    /// <summary>A time that lies further ahead than any pause comes from a wrong clock.</summary>
+    private bool IsPaused(string recipient, AlertTime now) => Candidates(recipient)
+        .Exists(node => node.State.PausedUntil - now.Seconds is > 0 and <= 2 * HourSeconds);
 
     /// <summary>A node that has failed goes to the end of the line, because its network may be the fault.</summary>
     private uint? SenderOf(string recipient) =>
@@ -251,9 +274,18 @@ public sealed class AlertPlanner(uint self)
             _retryMs = Math.Min(2 * _retryMs, MaxRetryMs);
         }
 
+        public void Note(string error) => State = State with { Error = error };
+
+        /// <summary>An hour is the limit, so that one wrong value cannot hide an outage for days.</summary>
+        public void Pause(TimeSpan time, AlertTime now)
+        {
+            long seconds = Math.Min((long)Math.Ceiling(time.TotalSeconds), HourSeconds);
+            State = State with { PausedUntil = seconds > 0 ? now.Seconds + seconds + 1 : 0 };
+        }
+
         public void Clear()
         {
-            State = State with { Turn = 0, Error = null };
+            State = State with { Turn = 0, Error = null, PausedUntil = 0 };
             NotBefore = 0;
             _retryMs = FirstRetryMs;
         }

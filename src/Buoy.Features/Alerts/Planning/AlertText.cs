@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Buoy.Service.Verdicts;
 
 namespace Buoy.Features.Alerts.Planning;
 
@@ -24,10 +25,34 @@ public sealed class AlertText(AlertDelivery delivery, string node)
     /// The message as a code block, in which neither Slack nor Mattermost formats or mentions anything. Both still act
     /// on <c>&lt;!channel&gt;</c> there, and only Slack decodes entities in it, so the bracket is replaced.
     /// </summary>
-    public string Chat => $"```\n{Cut(Plain, MaxChatLength).Replace('`', '\'').Replace('<', '\u2039')}\n```";
+    public string Chat => ChatUpTo(MaxChatLength);
 
-    private string Title =>
-        $"{(delivery.IsTest ? "Test of " : "")}{delivery.Status.Cluster}: {delivery.Status.Lines[0]}";
+    /// <summary>The headline for a header. A mail program or ntfy would decode what follows "=?" (RFC 2047).</summary>
+    public string Subject => Cut(
+        string.Concat(Printable(Title).Select(static c => char.IsAscii(c) ? c : '?')).Replace("=?", "= ?"),
+        MaxSubjectLength);
+
+    private string Title => $"{(delivery.IsTest ? "Test of " : "")}{delivery.Status.Cluster}: {Headline}";
+
+    /// <summary>The status may be OK again after an incident. Only an outage is more urgent than that.</summary>
+    private string Headline
+    {
+        get
+        {
+            var status = delivery.Status;
+            if (delivery.Incidents is [.., var last] && status.Summary.State != ServiceState.Critical)
+            {
+                return $"{last.Headline}. Now {status.Lines[0]}";
+            }
+
+            return status.Lines[0];
+        }
+    }
+
+    public string PlainUpTo(int length) => Cut(Plain, length);
+
+    /// <inheritdoc cref="Chat"/>
+    public string ChatUpTo(int length) => $"```\n{PlainUpTo(length).Replace('`', '\'').Replace('<', '\u2039')}\n```";
 
     /// <summary>Returns the fields of <c>buoy status --json</c>, and those of the message beside them.</summary>
     public string ToJson()
@@ -45,10 +70,6 @@ public sealed class AlertText(AlertDelivery delivery, string node)
     /// <summary>Returns the input of sendmail, which adds the sender and the date.</summary>
     public string ToMail()
     {
-        string subject = string.Concat(Printable(Title).Select(static c => char.IsAscii(c) ? c : '?'));
-
-        // A mail program would decode what follows "=?" (RFC 2047).
-        subject = Cut(subject.Replace("=?", "= ?", StringComparison.Ordinal), MaxSubjectLength);
         string body = Plain + "\n";
         string encoding = "8bit";
         if (body.Split('\n').Any(static line => Encoding.UTF8.GetByteCount(line) > MaxMailLineBytes))
@@ -58,7 +79,7 @@ public sealed class AlertText(AlertDelivery delivery, string node)
                 .ReplaceLineEndings("\n") + "\n";
         }
 
-        return $"To: {delivery.Recipient.Target}\nSubject: {subject}\nAuto-Submitted: auto-generated\n"
+        return $"To: {delivery.Recipient.Target}\nSubject: {Subject}\nAuto-Submitted: auto-generated\n"
             + $"MIME-Version: 1.0\nContent-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: {encoding}\n\n"
             + body;
     }

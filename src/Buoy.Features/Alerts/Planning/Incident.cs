@@ -7,6 +7,9 @@ namespace Buoy.Features.Alerts.Planning;
 /// <param name="Key">It is the same on all nodes.</param>
 public sealed record Incident(string Key, DateTimeOffset At, string Text)
 {
+    /// <summary>What has happened, in a few words.</summary>
+    public string Headline { get; init; } = Text;
+
     /// <summary>
     /// Returns the failovers after a crash and the commits that were refused or went back, the oldest first.
     /// </summary>
@@ -26,14 +29,17 @@ public sealed record Incident(string Key, DateTimeOffset At, string Text)
 
     private static Incident OfFailover(FailoverRecord record, TimeSpan offset) =>
         new($"failover {record.At.ToUnixTimeMilliseconds()}", record.At,
-            $"A failure at {TimeOf(record.At, offset)}: {record.Cause}. See buoy history");
+            $"A failure at {TimeOf(record.At, offset)}: {record.Cause}. See buoy history") { Headline = record.Cause };
 
     private static Incident OfRefusal(string resource, RefusalReport refusal, TimeSpan offset)
     {
         string what = refusal.How == RevisionCause.Reload ? "A reload" : "An apply";
         string fate = refusal.WasLoaded ? "went back" : "was refused";
         return new($"refusal {refusal.At.ToUnixTimeMilliseconds()}", refusal.At,
-            $"{what} {fate} at {TimeOf(refusal.At, offset)}, so {resource} keeps its files: {refusal.Reason}");
+            $"{what} {fate} at {TimeOf(refusal.At, offset)}, so {resource} keeps its files: {refusal.Reason}")
+        {
+            Headline = $"{what} {fate}",
+        };
     }
 
     private static string TimeOf(DateTimeOffset at, TimeSpan offset) =>
