@@ -161,7 +161,7 @@ internal sealed class DailyTask : IDisposable
     }
 
     /// <summary>Fails if somebody else has changed the configuration since it was read.</summary>
-    public void Commit(CibDraft draft)
+    public void Submit(CibDraft draft)
     {
         if (draft.Operations.Count > 0)
         {
@@ -169,6 +169,12 @@ internal sealed class DailyTask : IDisposable
         }
 
         HasBegun = true;
+    }
+
+    /// <summary>Submits the change, and waits until the cluster has acted on it.</summary>
+    public void Commit(CibDraft draft)
+    {
+        Submit(draft);
         AwaitIdle();
     }
 

@@ -113,9 +113,10 @@ internal static class NodeCommand
         }
     }
 
-    private static void Vacate(DailyTask task, string? name, bool force)
+    /// <summary>Returns the change and the floating IPs that it moves, or throws the refusal.</summary>
+    public static (CibDraft Draft, List<FloatingIpSummary> Moving) PlanStandby(
+        ClusterOverview o, string? name, bool force)
     {
-        var o = task.ReadWhenIdle();
         var node = Find(o, name);
         var draft = new CibDraft(o);
         draft.Edits.SetNodeAttribute(node.Name, "standby", "on");
@@ -138,6 +139,27 @@ internal static class NodeCommand
             throw Refusal($"no other node could serve: {string.Join("; ", all)}. To go on all the same: --force");
         }
 
+        return (draft, moving);
+    }
+
+    public static CibDraft PlanOnline(ClusterOverview o, string? name)
+    {
+        var node = Find(o, name);
+        var draft = new CibDraft(o);
+        if (node.Standby)
+        {
+            _ = draft.Edits.SetTransient(node.Name, "standby", null);
+            draft.Edits.SetNodeAttribute(node.Name, "standby", "off");
+        }
+
+        return draft;
+    }
+
+    private static void Vacate(DailyTask task, string? name, bool force)
+    {
+        var o = task.ReadWhenIdle();
+        var node = Find(o, name);
+        var (draft, moving) = PlanStandby(o, name, force);
         task.Commit(draft);
         moving.ForEach(task.AwaitHandover);
         var moved = ServiceSummary.Of(task.ReadOverview(), []).FloatingIps
@@ -155,14 +177,7 @@ internal static class NodeCommand
     {
         var o = task.ReadOverview();
         var node = Find(o, name);
-        var draft = new CibDraft(o);
-        if (node.Standby)
-        {
-            _ = draft.Edits.SetTransient(node.Name, "standby", null);
-            draft.Edits.SetNodeAttribute(node.Name, "standby", "off");
-        }
-
-        task.Commit(draft);
+        task.Commit(PlanOnline(o, name));
         Await(() => Find(task.ReadOverview(), name).Online ? null : $"the daemon of {node.Name}, which is offline");
         if (Find(task.ReadOverview(), name) is { Standby: true } or { Maintenance: true })
         {

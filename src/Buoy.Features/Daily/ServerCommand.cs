@@ -57,43 +57,12 @@ internal static class ServerCommand
         return command;
     }
 
-    private static bool IsUp(ListedServer server) => server.State is ['U', 'P', ..] or "no check";
-
     private static void Set(DailyTask task, ServerStateRequest order)
     {
         var all = ListServers(task, []);
-        var stored = task.Daemon.Membership().Sharing?.HeldServers;
-        string[] held = [.. stored?.Keys ?? []];
-
-        // A server may have been removed from haproxy.cfg while it was taken out.
-        List<string> known = [.. all.Select(static s => s.Name).Union(order.IsReady ? held : [])];
-        if (Array.Find(order.Names, name => !known.Exists(line => ServerLines.IsNamed(line, name))) is { } unknown)
-        {
-            throw Refusal(Unknown("server", unknown, known));
-        }
-
-        var named = all.FindAll(s => order.Has(s.Name));
-        var lines = order.IsExact ? named : ServerLines.LeadingTo(named, all);
-        if (!order.IsReady && !order.IsForced)
-        {
-            lines = WithoutLastServers(lines, named, all);
-        }
-
-        bool isInMaintenance = named.Exists(s => s.State == "MAINT" || stored?.GetValueOrDefault(s.Name) == "maint");
-        bool Changes(ListedServer line)
-        {
-            // A line that was not named stays in a maintenance that was set separately: in haproxy.cfg, on the socket
-            // or by an operator.
-            bool mayBeOurs = held.Contains(line.Name) || line.IsDnsSlot;
-            bool hasOwnMaintenance = line.State == "MAINT" && !(mayBeOurs && isInMaintenance);
-
-            // A tracking line gets no state of its own. Otherwise it would stay out when the tracked server is made
-            // ready through the socket.
-            bool follows = !order.IsReady && lines.Exists(other => other.Name == line.Tracked);
-            return order.Has(line.Name) || (!follows && !hasOwnMaintenance && (mayBeOurs || !order.IsReady));
-        }
-
-        string[] changed = [.. lines.Where(Changes).Select(static s => s.Name).Union(held.Where(order.Has))];
+        var held = task.Daemon.Membership().Sharing?.HeldServers ?? new Dictionary<string, string>();
+        var (lines, changed, warnings) = ServerPlan.Of(order, all, held);
+        warnings.ForEach(Warn);
         task.HasBegun = true;
         PersistState(task, order, changed, [.. lines.Where(static s => s.IsDnsSlot).Select(static s => s.Name)]);
         SetEverywhere(task, changed, order.State);
@@ -110,14 +79,14 @@ internal static class ServerCommand
         lines.ForEach(static s => Console.WriteLine($"{s.Name}: {s.State}, {s.Connections} connections"));
         if (order.IsReady)
         {
-            foreach (string other in held.Except(changed))
+            foreach (string other in held.Keys.Except(changed))
             {
                 Console.WriteLine($"{other} is still taken out");
             }
         }
 
         // The status still counts the clients of the last seconds as served.
-        if (order.IsForced && EmptiedBackends(lines.Select(static s => s.Name), all) is [_, ..] emptied)
+        if (order.IsForced && ServerPlan.EmptiedBackends(watched, all) is [_, ..] emptied)
         {
             Console.WriteLine($"WARNING: no server is left for new clients of {string.Join(", ", emptied)}");
             return;
@@ -127,36 +96,6 @@ internal static class ServerCommand
     }
 
     private static void Warn(string text) => Console.Error.WriteLine($"WARNING: {text}");
-
-    /// <summary>Returns the backends that have a server up, but would have none without these lines.</summary>
-    private static List<string> EmptiedBackends(IEnumerable<string> lines, List<ListedServer> all)
-    {
-        var up = all.Where(IsUp).ToLookup(s => lines.Contains(s.Name), static s => s.Backend);
-        return [.. up[true].Except(up[false])];
-    }
-
-    /// <summary>
-    /// Leaves out the lines that are the last server of their backend. Throws if the operator named a line of such a
-    /// backend.
-    /// </summary>
-    private static List<ListedServer> WithoutLastServers(
-        List<ListedServer> lines, List<ListedServer> named, List<ListedServer> all)
-    {
-        var emptied = EmptiedBackends(lines.Select(static s => s.Name), all);
-        if (named.Find(s => emptied.Contains(s.Backend)) is { } last)
-        {
-            throw Refusal(
-                $"the backend {last.Backend} would have no server for new clients. If you want that: --force");
-        }
-
-        var areLast = lines.ToLookup(s => emptied.Contains(s.Backend));
-        var tracking = areLast[true].Where(s => areLast[false].Any(other => other.Name == s.Tracked)).ToList();
-        tracking.ForEach(static s => Warn($"{s.Name} tracks {s.Tracked}, so its backend has no server meanwhile"));
-        var kept = areLast[true].Except(tracking).ToList();
-        kept.ForEach(static s => Warn($"{s.Name} is the same server, and is left as it is, because its backend has no "
-            + "other. To take it out too: --force"));
-        return [.. lines.Except(kept)];
-    }
 
     /// <param name="slots">
     /// The lines that DNS fills. After a reload they may get other servers, so their state must not survive it.
@@ -207,7 +146,7 @@ internal static class ServerCommand
             return late is null ? null : $"{late.Name} to be up; it is {late.State}";
         }
 
-        if (order.Waits && lines.Find(IsUp) is { } up)
+        if (order.Waits && lines.Find(ServerPlan.IsUp) is { } up)
         {
             throw Refusal($"{up.Name} gets clients again, after a reload or another command");
         }
@@ -260,13 +199,5 @@ internal static class ServerCommand
                group server by server.Name into same
                select same.First() with { Connections = same.Sum(static s => s.Connections) },
         ];
-    }
-
-    private sealed record ServerStateRequest(
-        string[] Names, string State, bool IsExact, bool Waits, bool IsForced, int Seconds)
-    {
-        public bool IsReady => State == "ready";
-
-        public bool Has(string line) => Array.Exists(Names, name => ServerLines.IsNamed(line, name));
     }
 }
