@@ -64,7 +64,7 @@ public sealed class ConsolePageTests
             "#\nhttps/f:1\twww.example.com\t-\trsa\t/renewed.pem\t-\t-\n");
         string page = Page(ring, [Frontend, .. servers], site);
 
-        Assert.Matches("(?s)0.0.0.0:443 ssl.*499 of 500 up</span></h4>\n<table><tr><th scope=\"row\">s499<", page);
+        Assert.Matches("(?s)0.0.0.0:443 ssl.*499 of 500 up</span></h4>\n<table><tr[^>]*><th scope=\"row\">s499<", page);
         Assert.Contains("Certificates</h2>\n<table><tr><th scope=\"row\">www.example.com<small>/renewed.pem", page);
         Assert.Equal((500, 200), (Regex.Count(page, @">s\d+<"), Regex.Count(page, @">/\d+\.pem<")));
         Assert.Contains("495 more servers", page);
@@ -101,6 +101,38 @@ public sealed class ConsolePageTests
         Assert.Contains("Server cp2 is down in the backends kubernetes, kubernetes-etcd, kubernetes-any.", page);
         Assert.Equal(1, Regex.Count(page, "Check cp2"));
         Assert.Contains("1 of 2 up", page);
+    }
+
+    [Fact]
+    public void Servers_OfManyBackends_AreOneTableAndOneProblem()
+    {
+        var servers = from backend in Enumerable.Range(0, 40)
+                      from server in Enumerable.Range(1, 2)
+                      select new ServerRow($"b{backend}", $"s{server}", server == 2 ? "DOWN" : "UP", 0, "")
+                      {
+                          Address = $"192.0.2.{server}:80",
+                      };
+        var site = SiteFacts.Parse("#\nhttps\tbackend\tb0\nother\tbackend\tb1\n", "");
+        string page = Page(Pair, [Frontend, Frontend with { Proxy = "other" }, .. servers], site);
+        Assert.Equal(2, Regex.Count(page, "<th scope=\"row\">s"));
+        Assert.Contains("Server s2 is down in the backends b0, b1, b2 and 37 more.", page);
+    }
+
+    [Theory]
+    [InlineData("DOWN", "Server web1 is down in the backend web.", "Check web1")]
+    [InlineData("DRAIN", "No server gets clients in the backend web.", "buoy server ready web/web1")]
+    public void Outage_ThatServersExplain_IsOneProblem(string state, string text, string advice)
+    {
+        ServiceProblem[] status =
+        [
+            .. ((string[])["backend_down", "clients_fail", "probe_fails"])
+                .Select(static reason => new ServiceProblem(ServiceState.Critical, reason, "Check the MTU.", reason)),
+        ];
+        var reported = ((string[])["web"]).ToLookup(static name => name, static _ => true);
+        var shown = Assert.Single(new ServerProblems([new("web", "web1", state, 0, "")], reported).With(status));
+        Assert.Equal((ServiceState.Critical, 2), (shown.Problem.State, shown.Effects.Count));
+        Assert.StartsWith(text, shown.Problem.Text);
+        Assert.Contains(advice, shown.Problem.Advice);
     }
 
     [Fact]

@@ -34,14 +34,18 @@ internal static class StatsPage
         tr.down td:first-child{border-left:4px solid var(--critical)}
         tr.half td:first-child{border-left:4px solid var(--warning)}
         tr.off td:first-child{border-left:4px solid var(--soft)}
-        tr.off{color:var(--soft)}tr.total td{font-weight:600;background:#8881}
+        tr.off{color:var(--soft)}
+        tr.total td{font-weight:600;background:color-mix(in srgb,var(--card),#888 7%)}
+        td:first-child>*{display:block;width:max-content;max-width:min(32vw,22em);white-space:normal}
+        tr:focus-visible{outline:2px solid var(--accent);outline-offset:-2px}
+        .result{position:sticky;top:0;z-index:1;padding:.6rem 1rem;border:1px solid var(--edge);background:var(--card)}
         .up .s{color:var(--good)}.down .s{color:var(--critical)}
         .half .s{color:var(--warning)}footer{margin-top:1.2rem;color:var(--soft);font-size:12px}
-        @media(max-width:1200px){td:first-child::after{content:var(--state);display:block;color:var(--soft)}}
+        @media(max-width:1200px){td:first-child::after{content:attr(data-state);display:block;color:var(--soft)}}
         @media(min-width:1201px){td+td{white-space:normal;overflow-wrap:normal}tr+tr th{font-weight:400}}
-        .up{--state:"up"}.down{--state:"down"}.half{--state:"limited"}
         #buoy-cluster.old{opacity:.5;filter:grayscale(1)}#buoy-cluster>b{color:var(--critical)}
-        #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--card);white-space:pre-line}
+        #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--card);white-space:pre-line;
+        max-height:40vh;overflow:auto;z-index:2;border-top:1px solid var(--edge)}html{scroll-padding-bottom:42vh}
         """;
 
     /// <summary>
@@ -55,10 +59,18 @@ internal static class StatsPage
         ()=>sessionStorage.setItem(k,JSON.stringify([scrollY,...t().map(w=>w.scrollLeft)])))}</script>
         """;
 
-    /// <summary>Shows a cell's tooltip on a tap, since a touch screen has no pointer that could hover.</summary>
+    /// <summary>
+    /// Shows a cell's tooltip on a tap, since a touch screen has no pointer that could hover. A keyboard gets those of
+    /// a whole row, so that a table has few stops.
+    /// </summary>
     private const string TipOnTap = """
-        <div id="buoy-tip" hidden></div><script>document.body.onclick=e=>{const t=document.getElementById("buoy-tip");
-        t.hidden=!(t.textContent=e.target.matches("td")?e.target.title:"")}</script>
+        <div id="buoy-tip" role="status" hidden></div><script>{const t=document.getElementById("buoy-tip"),
+        show=text=>{t.hidden=!(t.textContent=text)};
+        document.body.onclick=e=>show(e.target.closest("td")?.title??"");
+        document.querySelectorAll(".wrap tr[class]").forEach(r=>r.tabIndex=0);
+        addEventListener("keyup",({key,target:r})=>{if(key=="Escape")show("");if(key!="Tab")return;
+        const cells=r.matches("tr")?[...r.querySelectorAll("[title]")]:[];
+        show(cells.map(c=>c.innerText.trim()+": "+c.title.replaceAll("\n",", ")).join("\n"))})}</script>
         """;
 
     /// <summary>
@@ -133,9 +145,10 @@ internal static class StatsPage
             }
         }
 
-        s.Append(
-            $"<a href=\"{uri};up\">Hide what is down</a>").Append(
-            $"<a href=\"{uri};csv\">CSV</a><a href=\"{uri};json\">JSON</a></nav>\n");
+        string filter = wanted.Up || wanted.NoMaintenance
+            ? $"<b>Some servers are hidden.</b> <a href=\"{uri}\">Show all</a>"
+            : $"<a href=\"{uri};up\">Hide what is down</a>";
+        s.Append(filter).Append($"<a href=\"{uri};csv\">CSV</a><a href=\"{uri};json\">JSON</a></nav>\n");
         if (StatsAdmin.Message(wanted.Result) is (string kind, string html))
         {
             s.Append($"<p class=\"result {kind}\"><a href=\"{uri}\" title=\"Remove this message\">[X]</a> ")
@@ -198,8 +211,8 @@ internal static class StatsPage
         s.Append("</tr>\n");
         foreach (var r in rows)
         {
-            s.Append(
-                $"<tr class=\"{Class(r)}\"><td{Legend(r, stats)}>{(form ? Box(r) : "")}{EscapeHtml(Name(r))}</td>");
+            s.Append($"<tr class=\"{Class(r)}\"><td{Legend(r, stats)} data-state=\"{EscapeHtml(r["status"] ?? "")}\">")
+                .Append($"<label>{(form ? Box(r) : "")}{EscapeHtml(Name(r))}</label></td>");
             foreach (var (_, field) in Groups.SelectMany(g => g.Columns))
             {
                 s.Append(field == "status" ? "<td class=\"s\"" : "<td");
@@ -223,13 +236,13 @@ internal static class StatsPage
         s.Append("</table></div>\n");
         if (form)
         {
-            s.Append("With the selected servers: <select name=action><option value=\"\"></option>");
+            s.Append("<label>With the selected servers: <select name=action><option value=\"\"></option>");
             foreach (var (action, title) in StatsAdmin.Actions)
             {
                 s.Append($"<option value=\"{action}\">{title}</option>");
             }
 
-            s.Append("</select><input type=\"hidden\" name=\"b\" value=\"#").Append(
+            s.Append("</select></label><input type=\"hidden\" name=\"b\" value=\"#").Append(
                 CultureInfo.InvariantCulture, $"{p.Id}\">")
                 .Append("&nbsp;<input type=\"submit\" value=\"Apply\"></form>\n");
         }

@@ -19,7 +19,8 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
     public static Html WithoutOverview(ServiceSummary summary)
     {
         var problems = summary.Problems is [] ? [new(summary.State, summary.Summary, null, "")] : summary.Problems;
-        return Html.Of($"{Header("Buoy", Linux.HostName.Full, summary)}{ProblemSection.Of(problems)}");
+        var shown = problems.Select(static problem => new ShownProblem(problem, []));
+        return Html.Of($"{Header("Buoy", Linux.HostName.Full, summary, hasProblems: true)}{ProblemSection.Of(shown)}");
     }
 
     public Html Main(TrafficSection traffic)
@@ -28,13 +29,15 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
         var summary = ServiceSummary.Of(overview, rows);
         bool isActive = BalancerState.Places(overview.Resources).Contains(ring.NodeName);
         var frontends = new FrontendSection(rows, site, isActive, actions, summary.HeldServers.Keys.ToHashSet());
-        var reported = (ring.Traffic ?? []).SelectMany(static t => t.Down.Keys).ToHashSet();
+        var reported = (ring.Traffic ?? []).SelectMany(static t => t.Down)
+            .ToLookup(static backend => backend.Key, static backend => backend.Value);
+        var problems = new ServerProblems(rows, reported).With(summary.Problems);
         var resources = overview.Resources.OrderByDescending(HealthOf).Select(Resource);
         string cluster = ring.ClusterName is "" ? "Buoy" : ring.ClusterName;
         string witness = ring.Witness is { } w ? $"Witness {w.Host}: {WitnessText.Line(w, ring)}." : "";
         return Html.Of($"""
-            {Header(cluster, ring.NodeName, summary)}
-            {ProblemSection.Of([.. summary.Problems, .. frontends.Problems(reported)])}
+            {Header(cluster, ring.NodeName, summary, problems.Count > 0)}
+            {ProblemSection.Of(problems)}
             {Panel.Cards(overview, [])}
             <div class="columns"><div>{traffic.Section(overview)}{Probes(summary)}{frontends.Section()}</div><div>
             <section id="nodes"><h2>Nodes</h2>{Table(overview.View.Nodes.Select(Node))}
@@ -50,11 +53,12 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             """);
     }
 
-    private static Html Header(string cluster, string node, ServiceSummary summary)
+    private static Html Header(string cluster, string node, ServiceSummary summary, bool hasProblems)
     {
         var (health, verdict) = summary switch
         {
             { Problems: [{ Reason: "no_address" }] } => (Health.Neutral, "No address"),
+            { State: ServiceState.Ok } when hasProblems => (Health.Warning, "Server down"),
             { State: ServiceState.Ok } => (Health.Good, "Healthy"),
             { State: ServiceState.Warning } => (Health.Warning, "Degraded"),
             { State: ServiceState.Critical } => (Health.Critical, "Critical"),

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Buoy.Cib;
 using Buoy.Service.Verdicts;
-using Buoy.Shell;
 using Buoy.Shell.Top;
 
 namespace Buoy.Features.Web;
@@ -104,68 +103,9 @@ internal sealed class ConsoleSite(string? password, bool actions)
             return new("403 Forbidden", "an action needs the header X-Requested-With\n");
         }
 
-        string[] words = [.. request.Path.Split('/').Skip(1).Select(Uri.UnescapeDataString)];
-        try
-        {
-            var overview = OverviewPanel.Ask();
-            if (words is ["server", "ready" or "drain" or "maint", .. var names]
-                && FindServers(overview.Facts.Cib, names) is [_, ..] servers)
-            {
-                return SetState(overview.Facts.Cib, servers, words[1]);
-            }
-
-            bool known = words switch
-            {
-                ["node", "standby" or "online", var node] => overview.View.Nodes.Any(n => n.Name == node),
-                ["resource", "cleanup", var id] => overview.Resources.Any(r => r.Id == id),
-                _ => false,
-            };
-            if (known)
-            {
-                return Run(words);
-            }
-
-            return new("404 Not Found", "there is no such action, node, resource or server\n");
-        }
-        catch (CibException e)
-        {
-            return new("503 Service Unavailable", e.Message + "\n");
-        }
-    }
-
-    /// <param name="names">Pairs of a backend's name and a server's name.</param>
-    /// <returns>The servers, or an empty list if any of them is unknown.</returns>
-    private static List<ServerRow> FindServers(CibDocument cib, string[] names)
-    {
-        var all = BalancerState.Ask(cib);
-        var found = names.Chunk(2).SelectMany(
-            pair => all.Where(server => pair.SequenceEqual([server.Proxy, server.Name])).Take(1)).ToList();
-        return 2 * found.Count == names.Length ? found : [];
-    }
-
-    private WebReply SetState(CibDocument cib, List<ServerRow> servers, string state)
-    {
+        var reply = ConsoleActions.Run([.. request.Path.Split('/').Skip(1).Select(Uri.UnescapeDataString)]);
         _freshUntil = 0;
-        foreach (var server in servers)
-        {
-            string? problem = BalancerState.SetState(cib, server, state);
-            Console.WriteLine($"set server {server.Proxy}/{server.Name} state {state}: {problem ?? "done"}");
-            if (problem is not null)
-            {
-                return new("409 Conflict", problem + "\n");
-            }
-        }
-
-        return new("200 OK", "");
-    }
-
-    private WebReply Run(string[] words)
-    {
-        using var output = new StringWriter();
-        int status = Crm.Run(words, TextReader.Null, output, output);
-        Console.WriteLine($"crm {string.Join(' ', words)}: exit code {status}");
-        _freshUntil = 0;
-        return new(status == 0 ? "200 OK" : "409 Conflict", output.ToString());
+        return reply;
     }
 
     private string State()

@@ -3,7 +3,10 @@ using static Buoy.Features.Web.PageParts;
 
 namespace Buoy.Features.Web;
 
-/// <summary>Each frontend with its ports, backends and servers. At each level the worst comes first.</summary>
+/// <summary>
+/// Each frontend with its ports, backends and servers. At each level, what has a dead server comes first. A drain or a
+/// maintenance moves nothing, so that no other server's button comes under the pointer.
+/// </summary>
 /// <param name="rows">The statistics of this node's balancer.</param>
 /// <param name="isActive">
 /// Whether this node is active. A passive node's balancer has the same servers in the same states, but no clients.
@@ -13,7 +16,7 @@ namespace Buoy.Features.Web;
 internal sealed class FrontendSection(
     IReadOnlyList<ServerRow> rows, SiteFacts site, bool isActive, bool actions, IReadOnlySet<string> held)
 {
-    private const int ShownFrontends = 8, ShownBackends = 4, ShownServers = 5, NamedServers = 3;
+    private const int ShownFrontends = 8, ShownBackends = 4, ShownServers = 5, NamedBackends = 3;
 
     private static readonly (string Word, string Label, string Effect)[] States =
     [
@@ -23,22 +26,9 @@ internal sealed class FrontendSection(
 
     private readonly ILookup<string, ServerRow> _servers = rows.Where(static r => r.IsServer).ToLookup(r => r.Proxy);
 
-    /// <summary>
-    /// Returns warnings for backends that have lost servers. The status itself stays OK while another server is up.
+    /// <summary>The backends by their servers. Those with the same servers share one table, also across frontends.
     /// </summary>
-    /// <param name="reported">
-    /// The backends that the status already reports, though it does not say which servers were taken out of service.
-    /// </param>
-    public IEnumerable<ServiceProblem> Problems(IReadOnlySet<string> reported)
-    {
-        var losses = from backend in _servers
-                     let hasNone = !backend.Any(static s => s.IsUp)
-                     let missed = backend.Select(NameOf).Where(name => hasNone && held.Contains(name)).ToList()
-                     let loss = new DegradedBackend(backend.Key, ServerGroup.Of(backend), hasNone, missed)
-                     where missed.Count > 0 || ((loss.Down.Count > 0 || hasNone) && !reported.Contains(backend.Key))
-                     select loss;
-        return losses.GroupBy(static loss => loss.Cause).Select(static same => Problem([.. same]));
-    }
+    private ILookup<string, string> Tables => field ??= _servers.ToLookup(b => TableOf(b.Key), static b => b.Key);
 
     public Html Section()
     {
@@ -62,7 +52,7 @@ internal sealed class FrontendSection(
                 """);
         }
 
-        bool restIsWorse = others.Exists(b => HealthOf(b) > Health.Good);
+        bool restIsWorse = others.Exists(b => Urgency(b) > Health.Good);
         var above = restIsWorse ? rest : default;
         var below = restIsWorse ? default : rest;
         return Html.Of($"""
@@ -72,36 +62,6 @@ internal sealed class FrontendSection(
     }
 
     private static string NameOf(ServerRow server) => $"{server.Proxy}/{server.Name}";
-
-    /// <param name="losses">Backends that have lost the same servers.</param>
-    private static ServiceProblem Problem(List<DegradedBackend> losses)
-    {
-        var first = losses[0];
-        string advice = first.Missed.Count > 0
-            ? $"To bring back what was taken out: buoy server ready {string.Join(' ', first.Missed)}"
-            : Advice(first.Down);
-        if (losses.Count == 1)
-        {
-            string text = $"Backend {first.Backend} has {UpOf(first.Servers)} servers up.";
-            return new(ServiceState.Warning, text, advice, "");
-        }
-
-        string servers = first.Down is [var one] ? $"Server {one.Name} is" : $"{first.Down.Count} servers are";
-        string backends = string.Join(", ", losses.Select(static loss => loss.Backend));
-        string rest = first.HasNone ? " No other is up there." : "";
-        return new(ServiceState.Warning, $"{servers} down in the backends {backends}.{rest}", advice, "");
-    }
-
-    private static string UpOf(List<ServerGroup> servers) => $"{servers.Count(static s => s.IsUp)} of {servers.Count}";
-
-    private static string Advice(List<ServerGroup> down) => down switch
-    {
-        [] => "Its servers were taken out, or have no address. Look at their states under Frontends.",
-        [{ Worst: { Address: not "", CheckText: not "" } line } one] =>
-            $"Check {one.Name} at {line.Address} ({line.CheckText}).",
-        _ => $"Check {string.Join(", ", down.Take(NamedServers).Select(static s => s.Name))}"
-            + $"{(down.Count > NamedServers ? " and more" : "")}. The result of each check is under Frontends.",
-    };
 
     private Health HealthOf(string backend)
     {
@@ -119,6 +79,12 @@ internal sealed class FrontendSection(
         return servers.Any(static s => s.IsUp) ? Health.Warning : Health.Critical;
     }
 
+    private Health Urgency(string backend) =>
+        _servers[backend].Any(static s => s.IsDown) ? HealthOf(backend) : Health.Good;
+
+    private string TableOf(string backend) =>
+        _servers.Contains(backend) ? ServerGroup.KeyOf(ServerGroup.Of(_servers[backend])) : backend;
+
     private Health Attention(ServerRow frontend)
     {
         if (frontend.State != "OPEN")
@@ -126,7 +92,7 @@ internal sealed class FrontendSection(
             return Health.Critical;
         }
 
-        return site.Backends[frontend.Proxy].Select(HealthOf).Append(Health.Good).Max();
+        return site.Backends[frontend.Proxy].Select(Urgency).Append(Health.Good).Max();
     }
 
     private Html Frontend(ServerRow frontend, HashSet<string> listed)
@@ -142,45 +108,43 @@ internal sealed class FrontendSection(
             """);
     }
 
-    /// <summary>Backends with the same servers share one table.</summary>
     private Html Backends(IEnumerable<string> names, HashSet<string> listed)
     {
-        string TableOf(string name)
-        {
-            if (listed.Contains(name) || !_servers.Contains(name))
-            {
-                return name;
-            }
-
-            return ServerGroup.KeyOf(ServerGroup.Of(_servers[name]));
-        }
-
-        var tables = names.GroupBy(TableOf).OrderByDescending(same => same.Max(HealthOf)).ToList();
-        return Fold(tables.Select(same => Backend([.. same], listed)), ShownBackends, "backends", Join);
+        var tables = names.GroupBy(TableOf).OrderByDescending(same => same.Max(Urgency)).ToList();
+        var parts = tables.Select(same => Backend([.. same], Tables[same.Key], listed));
+        return Fold(parts, ShownBackends, "backends", Join);
     }
 
-    private Html Backend(List<string> names, HashSet<string> listed)
+    /// <param name="names">The backends of one frontend that have the same servers.</param>
+    /// <param name="sharing">All backends that have them.</param>
+    private Html Backend(List<string> names, IEnumerable<string> sharing, HashSet<string> listed)
     {
         string name = names[0];
-        var servers = ServerGroup.Of(names.SelectMany(backend => _servers[backend]));
+        List<string> all = [.. names.Union(sharing)];
+        var servers = ServerGroup.Of(all.SelectMany(backend => _servers[backend]));
         if (servers.Count == 0)
         {
             string why = name.Contains('%') ? "chosen for each client" : "no servers";
-            return Html.Of($"<h4>{name} <span>{why}</span></h4>");
+            return Html.Of($"<h4><b>{name}</b> <span>{why}</span></h4>");
         }
 
-        var count = Html.Of($"<span class=\"mark {names.Max(HealthOf)}\">{UpOf(servers)} up</span>");
+        var count = Html.Of($"<span class=\"mark {all.Max(HealthOf)}\">{ServerGroup.UpOf(servers)} up</span>");
+        string id = $"backend-{sharing.First()}";
         if (listed.Contains(name))
         {
-            return Html.Of($"<h4><a href=\"#backend-{name}\">{name}</a> {count}</h4>");
+            return Html.Of($"<h4><a href=\"#{id}\">{string.Join(", ", names)}</a> {count}</h4>");
         }
 
-        listed.UnionWith(names);
-        var others = names.Skip(1).Select(static other => Html.Of($", <a id=\"backend-{other}\">{other}</a>"));
-        var lines = servers.OrderByDescending(static server => server.Health).Select(Server);
+        listed.UnionWith(all);
+        var further = all.Count <= NamedBackends ? default : Html.Of($"""
+            <details class="more"><summary>{all.Count - NamedBackends} more backends with these servers</summary>
+            {string.Join(", ", all.Skip(NamedBackends))}</details>
+            """);
+        var lines = servers.OrderByDescending(static server => server.IsDown ? server.Health : Health.Good)
+            .Select(server => Server(server, id));
         return Html.Of($"""
-            <div class="servers" id="backend-{name}"><h4>{name}{others} {count}</h4>
-            {Fold(lines, ShownServers, "servers", Table)}</div>
+            <div class="servers" id="{id}"><h4><b>{string.Join(", ", all.Take(NamedBackends))}</b> {count}</h4>
+            {further}{Fold(lines, ShownServers, "servers", Table)}</div>
             """);
     }
 
@@ -194,7 +158,7 @@ internal sealed class FrontendSection(
         return "";
     }
 
-    private Html Server(ServerGroup server)
+    private Html Server(ServerGroup server, string table)
     {
         var worst = server.Worst;
         string[] facts = [worst.Address, Load(server.Lines)];
@@ -202,7 +166,8 @@ internal sealed class FrontendSection(
         bool isHeld = server.Lines.Select(NameOf).Any(held.Contains);
         string detail = isHeld ? "until buoy server ready" : check;
         string description = string.Join(" · ", facts.Where(static fact => fact != ""));
-        return Row(server.Name, description, server.Health, server.State, detail, actions ? Buttons(server) : default);
+        var buttons = actions ? Buttons(server) : default;
+        return Row(server.Name, description, server.Health, server.State, detail, buttons, $"{table}/{server.Key}");
     }
 
     private static Html Buttons(ServerGroup server) => Join(States.Select(state => Button(server, state)));
@@ -218,13 +183,14 @@ internal sealed class FrontendSection(
         var lines = server.Lines.Where(line => StateOf(line) != state.Word && !Follows(line)).ToList();
         if (lines.Count == 0)
         {
-            return default;
+            // The button stays, so that it keeps the focus and the others keep their places.
+            return Html.Of($"<button aria-disabled=\"true\">{state.Label}</button>");
         }
 
         var words = lines.SelectMany(static line => new[] { line.Proxy, line.Name }).ToList();
         string action = $"server/{state.Word}/{string.Join('/', words[..^1].Select(Uri.EscapeDataString))}";
-        return ActionButton(state.Label, action, words[^1], $"Set {string.Join(", ", lines.Select(NameOf))} to "
-            + $"{state.Label.ToLowerInvariant()} on all nodes? {state.Effect}");
+        return ActionButton(state.Label, action, words[^1], $"Set {server.Name} at {server.Key} to "
+            + $"{state.Label.ToLowerInvariant()}, on all nodes and in each backend that has it? {state.Effect}");
     }
 
     private static string StateOf(ServerRow server) => server.State.Split(' ')[0] switch
@@ -233,27 +199,4 @@ internal sealed class FrontendSection(
         "DRAIN" => "drain",
         _ => "ready",
     };
-
-    /// <summary>A backend in which some servers are not up.</summary>
-    /// <param name="Missed">
-    /// Its server lines that <c>buoy server</c> has taken out of service. Empty unless no server of the backend is up.
-    /// </param>
-    private sealed record DegradedBackend(string Backend, List<ServerGroup> Servers, bool HasNone, List<string> Missed)
-    {
-        public List<ServerGroup> Down { get; } = Servers.FindAll(static server => server.IsDown);
-
-        /// <summary>A grouping key: backends with the same key share one warning.</summary>
-        public string Cause
-        {
-            get
-            {
-                if (Missed.Count > 0 || Down.Count == 0)
-                {
-                    return Backend;
-                }
-
-                return $"{HasNone} {ServerGroup.KeyOf(Down)}";
-            }
-        }
-    }
 }

@@ -41,7 +41,9 @@ internal sealed class OverviewPanel(bool quotes)
 
     public Html Cards(ClusterOverview o, IEnumerable<Finding> problems)
     {
-        var clients = Card("clients", "Clients", [ClientCard(o.Clients.Card, o.Probes.Problems, o.Probes.Pass)]);
+        // A probe's last result can be older than an outage.
+        bool probesPass = o.Probes.Pass && new Verdict(o, []).Served == true;
+        var clients = Card("clients", "Clients", [ClientCard(o.Clients.Card, o.Probes.Problems, probesPass)]);
         var addresses = CardBesideTable(o, "address", "Floating IP", o.Addresses);
         var takeover = CardBesideTable(o, "takeover", "Failover", o.Takeover);
         var configuration = o.Files is { } files ? Card("files", "Configuration", [files]) : default;

@@ -6,9 +6,11 @@ namespace Buoy.Features.Web;
 internal static class PageParts
 {
     /// <summary>A row of any of the page's tables.</summary>
-    public static Html Row(string name, string kind, Health health, string state, string detail, Html last = default) =>
+    /// <param name="id">With one, the row keeps its buttons and their focus if it gets another place.</param>
+    public static Html Row(
+        string name, string kind, Health health, string state, string detail, Html last = default, string? id = null) =>
         Html.Of($"""
-            <tr><th scope="row">{name}<small>{kind}</small></th>
+            <tr{(id is null ? default : Html.Of($" id=\"{id}\""))}><th scope="row">{name}<small>{kind}</small></th>
             <td><b class="mark {health}">{state}</b><small>{detail}</small></td><td>{last}</td></tr>
             """);
 

@@ -11,7 +11,7 @@ internal static partial class ProblemSection
     public static Html FirstLine(ServiceSummary summary) => Html.Of(
         $"<p id=\"status\" role=\"status\" class=\"mark {HealthOf(summary.State)}\">{summary.FirstLine()}</p>");
 
-    public static Html Of(IEnumerable<ServiceProblem> problems) => Html.Of($"""
+    public static Html Of(IEnumerable<ShownProblem> problems) => Html.Of($"""
         <div id="problems">{PageParts.Fold(problems.Select(Problem), ShownProblems, "problems", PageParts.Join)}</div>
         """);
 
@@ -26,16 +26,24 @@ internal static partial class ProblemSection
         _ => Health.Critical,
     };
 
-    private static Html Problem(ServiceProblem problem)
+    private static Html Problem(ShownProblem shown)
     {
-        // Without advice, the problem's own text says what to do.
-        var text = problem.Advice is null ? WithCommands(problem.Text) : Html.Of($"{problem.Text}");
+        var problem = shown.Problem;
         var health = HealthOf(problem.State);
+        var effects = shown.Effects.Count == 0 ? default : Html.Of($"""
+            <details class="more"><summary>What clients and probes get</summary>
+            {shown.Effects.Select(static effect => Html.Of($"<p>{effect.Text}</p>"))}</details>
+            """);
         return Html.Of($"""
             <div class="problem {health}" data-reason="{problem.Reason}">
-            <b class="mark {health}">{problem.State.ToString()}</b><p>{text}</p>{ToDo(problem.Advice)}</div>
+            <b class="mark {health}">{problem.State.ToString()}</b><p>{TextOf(problem)}</p>
+            {ToDo(problem.Advice)}{effects}</div>
             """);
     }
+
+    /// <summary>Without advice, the problem's own text says what to do. Otherwise it may quote a server.</summary>
+    private static Html TextOf(ServiceProblem problem) =>
+        problem.Advice is null ? WithCommands(problem.Text) : Html.Of($"{problem.Text}");
 
     private static Html ToDo(string? advice)
     {
@@ -44,8 +52,7 @@ internal static partial class ProblemSection
             return default;
         }
 
-        var text = Command().IsMatch(advice) ? WithCommands(advice) : Copyable(Html.Of($"<span>{advice}</span>"));
-        return Html.Of($"<b>To do</b><p class=\"todo\">{text}</p>");
+        return Html.Of($"<b>To do</b><p class=\"todo\">{WithCommands(advice)}</p>");
     }
 
     /// <summary>The script copies the text of the element before the button.</summary>
@@ -55,7 +62,8 @@ internal static partial class ProblemSection
     /// Matches a command in a sentence. A command starts at the beginning of a clause. It ends with the clause, or
     /// before the verb of which it is the subject.
     /// </summary>
-    [GeneratedRegex(@"(?<=^|[:;.] |\bthen |\bwith )((?:buoy|crm|systemctl|corosync-\w+) (?:\\'|'[^']*'|[^'])+?)"
-        + @"(?=\.?$|[.,;] | (?:has|shows|lists|ends|removes|tries) )")]
+    [GeneratedRegex(@"(?<=^|[:;.] |\b(?:then|with|[Rr]un|[Ss]ee|or) )"
+        + @"((?:buoy|crm|crm_\w+|systemctl|journalctl|ss|corosync-\w+) (?:\\'|'[^']*'|[^'])+?)"
+        + @"(?=\.?$|[.,;] | (?:has|shows|says|names|lists|ends|removes|tries|or|and|on|there) )")]
     private static partial Regex Command();
 }

@@ -17,14 +17,17 @@ internal static class RevisionSection
             from revision in report.Revisions.Reverse()
             let resource = reports.Count > 1 ? $" of {report.Resource}" : ""
             let isCurrent = revision == report.Revisions[^1]
-            select Row($"Revision {revision.Number}{resource}", revision.Origin(overview.Now.Offset),
+            select Row($"Revision {revision.Number}{resource}", Worded(revision).Origin(overview.Now.Offset),
                 HealthOf(revision, isCurrent), StateOf(revision, isCurrent), revision.DescribeChanges())).ToList();
         return rows.Count == 0 ? default : Html.Of($"""
             <section id="revisions"><h2>Revisions</h2>
             {Fold(rows, ShownRevisions, "revisions", Table)}
-            <p class="note">To bring one back: buoy apply --revision N</p></section>
+            <p class="note">To bring one back: <code>buoy apply --revision N</code></p></section>
             """);
     }
+
+    private static Revision Worded(Revision revision) =>
+        revision.How == RevisionCause.Return ? revision with { How = "return to an earlier one" } : revision;
 
     private static Health HealthOf(Revision revision, bool isCurrent) => revision.Probes switch
     {

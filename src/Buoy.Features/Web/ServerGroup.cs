@@ -58,15 +58,17 @@ internal sealed class ServerGroup
     {
         get
         {
+            const int Named = 3;
             var worst = Worst;
             var alike = _deciding.FindAll(line => line.IsUp == worst.IsUp && line.IsDown == worst.IsDown);
-            var backends = alike.Select(static line => line.Proxy).Distinct();
+            var backends = alike.Select(static line => line.Proxy).Distinct().ToList();
             if (alike.Count == _deciding.Count)
             {
                 return worst.State;
             }
 
-            return $"{worst.State} in {string.Join(", ", backends)}";
+            string rest = backends.Count > Named ? $" and {backends.Count - Named} more" : "";
+            return $"{worst.State} in {string.Join(", ", backends.Take(Named))}{rest}";
         }
     }
 
@@ -76,6 +78,8 @@ internal sealed class ServerGroup
     /// <summary>Returns a key that is equal for lists of the same servers, in any order.</summary>
     public static string KeyOf(IEnumerable<ServerGroup> servers) =>
         string.Join(' ', servers.Select(static server => server.Key).Order(StringComparer.Ordinal));
+
+    public static string UpOf(List<ServerGroup> servers) => $"{servers.Count(static s => s.IsUp)} of {servers.Count}";
 
     private static bool IsStopping(ServerRow line) => line.State.StartsWith("NOLB", StringComparison.Ordinal);
 

@@ -30,14 +30,21 @@ function patch(shown, wanted) {
 }
 
 async function refresh() {
+  let trouble = "The console does not answer, so this page is out of date. Try the other node's.";
   try {
     const reply = await fetch(address("state"), { signal: AbortSignal.timeout(6000) });
+    if (reply.status === 401) trouble = "The password has changed, so this page is out of date. Load it again.";
     if (!reply.ok) throw new Error(reply.statusText);
     const next = document.createElement("template");
     next.innerHTML = await reply.text();
+    const focused = document.activeElement;
     patch(main, next.content);
+
+    // An element that moves loses the focus.
+    if (focused.isConnected && focused !== document.activeElement) focused.focus({ preventScroll: true });
     stale.hidden = true;
   } catch {
+    if (stale.textContent !== trouble) stale.textContent = trouble;
     stale.hidden = false;
   }
   const verdict = stale.hidden ? main.querySelector("#verdict").textContent : "No answer";
@@ -66,7 +73,8 @@ main.addEventListener("click", async ({ target }) => {
   if (!action || !confirm(ask)) return;
   try {
     const reply = await fetch(address(action), { method: "POST", headers: { "X-Requested-With": "console" } });
-    if (!reply.ok) alert(await reply.text());
+    const said = await reply.text();
+    if (said) alert(said);
   } catch {
     alert("The console did not answer. Look at the state before you try again.");
   }
