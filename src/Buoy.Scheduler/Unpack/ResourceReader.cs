@@ -11,6 +11,9 @@ namespace Buoy.Scheduler.Unpack;
 /// </summary>
 internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reader)
 {
+    private HashSet<string> InterleavedByDefault =>
+        field ??= SharedClones.Of(reader.Section("resources").AncestorsAndSelf().Last());
+
     public void ReadAll()
     {
         XElement section = reader.Section("resources");
@@ -232,7 +235,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
                 NodeMax = nodeMax,
                 Min = Int(meta, 0, "clone-min"),
                 Ordered = Bool(meta, "ordered", false),
-                Interleave = Bool(meta, "interleave", false),
+                Interleave = Bool(meta, "interleave", InterleavedByDefault.Contains(id)),
                 Notify = Bool(meta, "notify", false),
                 Promotable = promotable,
                 PromotedMax = Int(meta, 1, "promoted-max", "master-max"),

@@ -40,7 +40,7 @@ internal static class RouteWithdrawals
 
     /// <summary>
     /// Whether the return of one node's address would restart resources on all nodes, as a mandatory order does with a
-    /// clone without interleave. Orders form chains, so every order among the tied resources counts.
+    /// clone that has interleave=false. Orders form chains, so every order among the tied resources counts.
     /// </summary>
     private static bool RestartsOtherNodes(XElement cib, List<CibPrimitive> tied)
     {
@@ -55,7 +55,11 @@ internal static class RouteWithdrawals
                     from resource in tied
                     where resource.IsWithin(id.Value)
                     select resource;
-        return later.Any(resource => !CibBoolean.IsTrue(resource.Meta("interleave") ?? byDefault));
+        var shared = SharedClones.Of(cib);
+        return !later.All(IsInterleaved);
+
+        bool IsInterleaved(CibPrimitive resource) => (resource.Meta("interleave") ?? byDefault) is { } value
+            ? CibBoolean.IsTrue(value) : shared.Any(resource.IsWithin);
     }
 
     /// <summary>Returns an empty list if the configuration does not let impairments move this address.</summary>

@@ -56,7 +56,7 @@ internal sealed record ClusterSetup
     /// <summary>As each floating IP of a cluster that has scaled out on one segment prefers a node.</summary>
     public bool PrefersFirstNode { get; init; }
 
-    public string Interleave { get; init; } = "true";
+    public string? Interleave { get; init; } = "true";
 
     /// <summary>A drawn scenario has <see cref="ImpairingFaults"/>.</summary>
     public bool IsImpaired { get; init; }
@@ -130,7 +130,8 @@ internal sealed record ClusterSetup
     private string EndOfClone => IsShared ? "</clone>" : "";
 
     private string CloneOf(string id) => !IsShared ? "" : $"<clone id='{id}'><meta_attributes id='{id}-m'>"
-        + $"<nvpair name='interleave' value='{Interleave}' id='{id}-i'/></meta_attributes>";
+        + (Interleave is null ? "" : $"<nvpair name='interleave' value='{Interleave}' id='{id}-i'/>")
+        + "</meta_attributes>";
 
     private string WitnessOptions => !HasWitness ? ""
         : "<nvpair name=\"quorum-witness\" value=\"witness\" id=\"witness\"/>"

@@ -26,7 +26,7 @@ public sealed class WithdrawalTests
     [InlineData("Gateway", "Optional")]
     [InlineData("Route", "Optional")]
     public void Node_ThatServesNobody_IsOutUntilItsRepair(string what, string order) =>
-        Play(Three with { Order = order }, world =>
+        Play(Three with { Order = order, Interleave = null }, world =>
         {
             world.Machines[0].Impairment = Enum.Parse<Impairment>(what);
             world.Run(LeavesMs);
