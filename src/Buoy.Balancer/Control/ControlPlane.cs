@@ -502,6 +502,7 @@ public sealed partial class ControlPlane : IDisposable
 
         Resolved.Begin(_servers, EventLoop.Now);
         _checker.Start(_servers);
+        Replication.FailedServers.Inherit(this);
         _peers.Start();
         State.Tables.KeepSwept(_loop);
         Acme.Start();

@@ -279,8 +279,11 @@ public static class BalancerProgram
         Messages messages)
     {
         var state = BalancerStates.Create(config, addresses);
+        bool asksPredecessor = (role is not null || !IsRunByCluster) && config.Servers.Any(static s => s.Check);
+        string? previous = asksPredecessor ? Predecessor(line, role) : null;
         state = state with
         {
+            FailedServers = previous is null ? [] : SocketTransfer.FetchFailedServers(previous),
             StartupLogs = () => messages.Written,
             RecentRequests = ClusterSocket.OpenSample(config, state.Shards, line.TransferFrom is not null, messages),
         };
@@ -368,19 +371,21 @@ public static class BalancerProgram
         return process.Run();
     }
 
+    /// <summary>Returns where the previous worker, or the process that <c>-x</c> names, can be asked.</summary>
+    private static string? Predecessor(CommandLine line, WorkerRole? role) => role switch
+    {
+        { Former: >= 0 } => FormattableString.Invariant($"sockpair@{role.Former}"),
+        { Former: WorkerRole.NoFormer } => null,
+        _ => line.TransferFrom,
+    };
+
     /// <summary>
     /// Takes over the listening sockets of the previous worker, or of the process that <c>-x</c> names.
     /// </summary>
     private static void Adopt(
         IDataPlane plane, BalancerConfig config, CommandLine line, WorkerRole? role, Messages messages)
     {
-        string? from = role switch
-        {
-            { Former: >= 0 } => FormattableString.Invariant($"sockpair@{role.Former}"),
-            { Former: WorkerRole.NoFormer } => null,
-            _ => line.TransferFrom,
-        };
-        if (from is not null)
+        if (Predecessor(line, role) is { } from)
         {
             plane.Adopt(SocketTransfer.Fetch(from, messages));
 

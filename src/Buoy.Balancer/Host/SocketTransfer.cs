@@ -45,7 +45,12 @@ internal static class SocketTransfer
     /// <summary>
     /// Fetches the older process's keys for TLS session tickets. Returns an empty array if it sends none.
     /// </summary>
-    public static byte[] FetchTickets(string from)
+    public static byte[] FetchTickets(string from) => Request(from, MasterChannel.GetTickets);
+
+    /// <summary>Fetches the servers that the older process has found dead. Empty if it sends none.</summary>
+    public static byte[] FetchFailedServers(string from) => Request(from, MasterChannel.GetFailedServers);
+
+    private static byte[] Request(string from, string command)
     {
         int fd = Connect(from);
         if (fd < 0)
@@ -53,9 +58,9 @@ internal static class SocketTransfer
             return [];
         }
 
-        byte[] keys = MasterChannel.FetchTickets(fd);
+        byte[] response = MasterChannel.Request(fd, command);
         ProcessControl.Close(fd);
-        return keys;
+        return response;
     }
 
     private static int Connect(string from)

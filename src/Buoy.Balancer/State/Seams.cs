@@ -25,6 +25,9 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
 
     Trials.CandidateTrace? Expressions.Samples.IRunningBalancer.Trace => Trace;
 
+    /// <summary>The dead servers of the previous process, unless a cluster's daemon passes them on.</summary>
+    internal byte[] FailedServers { get; init; } = [];
+
     /// <summary>Null without a cluster, or if the sample is turned off.</summary>
     internal RecentRequests? RecentRequests { get; init; }
 

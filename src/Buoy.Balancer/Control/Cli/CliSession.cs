@@ -335,6 +335,12 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 continue;
             }
 
+            if (line == MasterChannel.GetFailedServers && Exposed)
+            {
+                reply.Append(Convert.ToBase64String(new Replication.FailedServers(plane).Describe()));
+                continue;
+            }
+
             if (line == "_getsocks")
             {
                 if (Exposed)

@@ -63,18 +63,21 @@ internal static class MasterChannel
     /// <summary>The command that requests the keys that encrypt session tickets. HAProxy does not have it.</summary>
     public const string GetTickets = "_gettickets";
 
+    /// <summary>The command that requests the servers which checks have taken out. HAProxy does not have it.</summary>
+    public const string GetFailedServers = "_getfailed";
+
     /// <summary>
-    /// Sends <see cref="GetTickets"/> and returns the keys, or an empty array if there is no response.
+    /// Sends one of those two commands and decodes its response. Returns an empty array if there is none in base64.
     /// </summary>
-    public static byte[] FetchTickets(int fd)
+    public static byte[] Request(int fd, string command)
     {
-        const int Patience = 1000, MaxLength = 1024;
+        const int Patience = 1000, MaxLength = 1 << 20;
         DescriptorPassing.LimitReceive(fd, Patience);
-        byte[] buffer = new byte[MaxLength];
+        byte[] buffer = new byte[command == GetTickets ? 1024 : MaxLength];
         int have = 0;
-        if (ControlSocket.Send(fd, "_gettickets\n"u8) > 0)
+        if (ControlSocket.Send(fd, Language.ByteText.Bytes($"{command}\n")) > 0)
         {
-            while (have < MaxLength)
+            while (have < buffer.Length)
             {
                 int received = DescriptorPassing.Receive(fd, buffer.AsSpan(have), []);
                 if (received <= 0)

@@ -27,6 +27,20 @@ internal sealed class FailedServers(ControlPlane plane)
     public void Take(ReadOnlySpan<byte> description) =>
         _inherited = [.. ByteText.Of(description).Split('\n', StringSplitOptions.RemoveEmptyEntries)];
 
+    /// <summary>Applies what the previous process has said itself, where no daemon asks it.</summary>
+    public static void Inherit(ControlPlane plane)
+    {
+        if (plane.State.FailedServers.Length == 0)
+        {
+            return;
+        }
+
+        var failed = new FailedServers(plane);
+        failed.Take(plane.State.FailedServers);
+        plane.Operations.Resolved += failed.OnResolved;
+        failed.ApplyToAll();
+    }
+
     public void ApplyToAll()
     {
         foreach (var backend in plane.Proxies)
