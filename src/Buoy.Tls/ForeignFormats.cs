@@ -32,6 +32,11 @@ public static class ForeignFormats
             return ("PKCS #7 (P7B)", $"openssl pkcs7 -print_certs -in {name}");
         }
 
+        if (content.Contains((byte)'\r') && !content.Contains((byte)'\n'))
+        {
+            return ("a text whose lines end with a lone CR", $@"tr '\r' '\n' <{name}");
+        }
+
         foreach (var range in content.Split((byte)'\n'))
         {
             var line = content[range];

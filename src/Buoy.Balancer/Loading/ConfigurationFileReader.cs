@@ -36,6 +36,13 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
                 return;
             }
 
+            // The rest of such a line would be lost without a word.
+            if (line.AsSpan().TrimEnd("\r \t").Contains('\r'))
+            {
+                context.AlertTight("a line ends with a lone CR. Save the file with LF or CRLF.");
+                return;
+            }
+
             if (end < 0)
             {
                 Line(line);

@@ -88,7 +88,8 @@ internal static partial class SiteCheck
         byte[] buffer = new byte[MaxPemBytes];
         byte[] content = buffer[..file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false)];
         byte[] text = InputFile.AsUtf8(content);
-        if (ForeignFormats.Describe(path, text) is { } format)
+        bool hasUsableBlock = UsableBlock().IsMatch(Encoding.Latin1.GetString(text));
+        if (!hasUsableBlock && ForeignFormats.Describe(path, text) is { } format)
         {
             throw new FormatException($"{option}: {format}");
         }
@@ -127,6 +128,9 @@ internal static partial class SiteCheck
         var alerts = AlertWithPlace().Matches(messages).Select(static match => match.Groups["text"].Value).Distinct();
         return string.Join('\n', alerts.DefaultIfEmpty(messages.TrimEnd()));
     }
+
+    [GeneratedRegex("^-----BEGIN [A-Z0-9 ]*(CERTIFICATE|PRIVATE KEY)-----", RegexOptions.Multiline)]
+    private static partial Regex UsableBlock();
 
     [GeneratedRegex(@"^\[ALERT\].*?\[haproxy\.cfg:\d+\][ :]*('bind .*? : |for frontend \w+: )?(?<text>.+)",
         RegexOptions.Multiline)]

@@ -89,7 +89,8 @@ internal sealed class ServerProblems(IReadOnlyList<ServerRow> rows, ILookup<stri
         string advice = CheckAdvice(first.Down);
         if (first.TakenOut.Count > 0)
         {
-            var lines = first.TakenOut.Select(static server => $"{server.Worst.Proxy}/{server.Worst.Name}");
+            var lines = losses.SelectMany(static loss => loss.TakenOut).Select(static server => server.Worst)
+                .GroupBy(static line => line.Name).SelectMany(NamesFor);
             advice = $"To bring back what was taken out: buoy server ready {string.Join(' ', lines)}";
         }
         else if (isReported && ofStatus!.Advice is { } general)
@@ -99,6 +100,19 @@ internal sealed class ServerProblems(IReadOnlyList<ServerRow> rows, ILookup<stri
 
         var state = isOutage ? ServiceState.Critical : ServiceState.Warning;
         return new(state, Text(losses), advice, isReported ? BackendDown : "");
+    }
+
+    /// <summary>Names lines for <c>buoy server</c>: by their common name, unless it would bring others back too.
+    /// </summary>
+    private IEnumerable<string> NamesFor(IGrouping<string, ServerRow> same)
+    {
+        bool hasOthers = rows.Except(same).Any(row => row.Name == same.Key && !row.IsUp);
+        if (same.Count() > 1 && !hasOthers)
+        {
+            return [same.Key];
+        }
+
+        return same.Select(static line => $"{line.Proxy}/{line.Name}");
     }
 
     /// <summary>A backend in which some servers are not up.</summary>

@@ -2,6 +2,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Buoy.Balancer.Expressions.Patterns;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.Tests.Control;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Tests.Configuration;
@@ -32,6 +34,20 @@ public sealed class SavedFileTests : IDisposable
         Assert.Matches(refusal ?? "^$", error);
         var entries = list?.Elements().Select(static entry => Encoding.UTF8.GetString(entry.Key)) ?? [];
         Assert.Equal(refusal is null ? "/a /ü" : "", string.Join(' ', entries));
+    }
+
+    [Theory]
+    [InlineData(" acl a path_beg -f LIST\n", "ends with a blank")]
+    [InlineData(" acl a hdr_sub(user-agent) -f LIST\n", null)]
+    [InlineData(" # old\r http-request deny\n", "lone CR")]
+    public void Line_ThatWouldDenyNothing_IsAnError(string lines, string? error)
+    {
+        File.WriteAllText(_scratch["list"], "/admin \n");
+        string rules = lines.Replace("LIST", _scratch["list"]);
+        File.WriteAllText(_scratch["cfg"], $"frontend f\n mode http\n bind :80\n{rules}");
+        var loaded = ConfigurationLoader.Load([_scratch["cfg"]]);
+        Assert.Equal(error is null, loaded.Config is not null);
+        Assert.Contains(error ?? "", string.Concat(loaded.Diagnostics.Select(static d => d.Text)));
     }
 
     [Theory]

@@ -118,7 +118,7 @@ public sealed class AlertTextTests
     [Fact]
     public void Headline_NamesTheIncident()
     {
-        var crash = new FailoverRecord { Cause = "lb1 was lost", Steps = [new("haproxy start done on lb2", 1)] };
+        var crash = new FailoverRecord { At = default, Cause = "lb1 was lost", Steps = [new("lb start done on b", 1)] };
         var status = AlertCluster.Status("") with { Lines = ["OK: fine"] };
         var delivery = new AlertDelivery(
             new("a", RecipientKind.Mail, "root", 0), status, Incident.Of([crash], [], TimeSpan.Zero));

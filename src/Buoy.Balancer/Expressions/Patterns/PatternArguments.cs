@@ -170,11 +170,25 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
             return;
         }
 
+        if (HasNoBlanks && reference.Elements().FirstOrDefault(EndsWithBlank) is { } entry)
+        {
+            _error = $"line {entry.Line} of the file '{file}' ends with a blank, so it would match no "
+                + $"{subject.Keyword}. Remove the blank";
+            return;
+        }
+
         if (AddSets(reference))
         {
             reference.AddUser(_values, subject.Keyword, place, acl: true);
         }
     }
+
+    /// <summary>Whether the text is compared with a part of a request's target, which no converter has decoded.
+    /// </summary>
+    private bool HasNoBlanks => subject.Implied is not null && subject.Keyword.Split('_')[0] is "path" or "base"
+        && _method is MatchMethod.Str or MatchMethod.Beg or MatchMethod.Sub or MatchMethod.Dir or MatchMethod.End;
+
+    private static bool EndsWithBlank(PatternElement entry) => entry.Key is [.., (byte)' ' or (byte)'\t'];
 
     /// <summary>
     /// Adds the patterns written on the line itself. They get a list of their own, even if there are none.

@@ -89,7 +89,7 @@ internal static class CertificateLines
         }
 
         List<NamedCertificates> found = [new([], 1) { Place = new SourcePlace(path, 0) }];
-        string[] lines = text.Split('\n');
+        string[] lines = text.Split(["\r\n", "\r", "\n"], StringSplitOptions.None);
         for (int i = 0; i < lines.Length; i++)
         {
             try
