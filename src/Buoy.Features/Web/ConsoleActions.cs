@@ -66,10 +66,7 @@ internal static class ConsoleActions
                    Tracked = row.Tracked,
                },
         ];
-
-        // Only root can record a state in the daemon, so the balancer's drains stand for those that were set here.
-        var held = all.Where(static line => line.State == "DRAIN")
-            .ToDictionary(static s => s.Name, static _ => "drain");
+        var held = o.Facts.Membership.Sharing?.HeldServers ?? new Dictionary<string, string>();
         var plan = ServerPlan.Of(new(names, state), all, held);
         foreach (string line in plan.Changed)
         {

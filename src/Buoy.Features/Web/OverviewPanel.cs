@@ -55,7 +55,7 @@ internal sealed class OverviewPanel(bool quotes)
             {configuration}
             {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
             {(o.Active.Count > 0 ? NodeTable(o) : default)}
-            {problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p)).Select(Problem)}</div>
+            {Merged([.. problems.Except(o.Takeover).Where(static p => !IsOnAddressCard(p))]).Select(Problem)}</div>
             """);
     }
 
@@ -77,6 +77,19 @@ internal sealed class OverviewPanel(bool quotes)
         }
 
         return counted;
+    }
+
+    /// <summary>The tables below name each backend without a server, so many of them need only one line.</summary>
+    private static IEnumerable<Finding> Merged(List<Finding> problems)
+    {
+        var backends = problems.FindAll(static p => p.Reason == Reason.BackendDown);
+        if (backends.Count < 2)
+        {
+            return problems;
+        }
+
+        var worst = backends.MaxBy(static p => p.Health)!;
+        return problems.Except(backends).Prepend(worst with { Title = $"{backends.Count} backends have no server up" });
     }
 
     private static bool IsOnAddressCard(Finding f) =>

@@ -31,7 +31,7 @@ internal static partial class ProblemSection
         var problem = shown.Problem;
         var health = HealthOf(problem.State);
         var effects = shown.Effects.Count == 0 ? default : Html.Of($"""
-            <details class="more"><summary>What clients and probes get</summary>
+            <details class="more"><summary>What follows from that</summary>
             {shown.Effects.Select(static effect => Html.Of($"<p>{effect.Text}</p>"))}</details>
             """);
         return Html.Of($"""

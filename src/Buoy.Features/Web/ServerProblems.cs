@@ -27,15 +27,18 @@ internal sealed class ServerProblems(IReadOnlyList<ServerRow> rows, ILookup<stri
         // A passive node's balancer may still reach servers that the active one has lost.
         bool seesTheSame = reported.All(backend => losses.Exists(loss => loss.HasNone && loss.Backend == backend.Key));
         var replaced = problems.Where(p => seesTheSame && p.Reason == BackendDown).ToList();
+        bool explainsNodes = seesTheSame && losses.Exists(static loss => loss.HasNone);
+        var ofNodes = problems.Where(p => explainsNodes && p.LacksServers).ToList();
+        var ofStatus = replaced.Concat(ofNodes).MaxBy(static p => p.State);
         var own = losses.Where(loss => seesTheSame || !reported.Contains(loss.Backend))
-            .GroupBy(static loss => loss.Cause).Select(same => Problem([.. same], replaced.FirstOrDefault()))
+            .GroupBy(static loss => loss.Cause).Select(same => Problem([.. same], ofStatus))
             .OrderByDescending(static p => p.State).ToList();
         if (own is not [{ State: ServiceState.Critical } outage, ..])
         {
             return [.. problems.Except(replaced).Concat(own).Select(Alone)];
         }
 
-        var effects = problems.Where(static p => EffectReasons.Contains(p.Reason)).ToList();
+        var effects = ofNodes.Union(problems.Where(static p => EffectReasons.Contains(p.Reason))).ToList();
         var others = problems.Except(replaced).Except(effects).Concat(own.Skip(1));
         return [new(outage, effects), .. others.OrderByDescending(static p => p.State).Select(Alone)];
     }
@@ -56,7 +59,7 @@ internal sealed class ServerProblems(IReadOnlyList<ServerRow> rows, ILookup<stri
         var first = losses[0];
         string backends = List(losses.Select(static loss => loss.Backend));
         string where = losses.Count == 1 ? $"the backend {backends}" : $"the backends {backends}";
-        if (first.Down.Count == 0)
+        if (first.Down.Count == 0 || first.TakenOut.Count > 0)
         {
             return $"No server gets clients in {where}.";
         }
@@ -84,13 +87,13 @@ internal sealed class ServerProblems(IReadOnlyList<ServerRow> rows, ILookup<stri
     private ServiceProblem Problem(List<Loss> losses, ServiceProblem? ofStatus)
     {
         var first = losses[0];
-        bool isOutage = ofStatus is not null && losses.Exists(loss => reported[loss.Backend].Contains(true));
         bool isReported = ofStatus is not null && first.HasNone;
+        bool isOutage = isReported && (ofStatus is { LacksServers: true, State: ServiceState.Critical }
+            || losses.Exists(loss => reported[loss.Backend].Contains(true)));
         string advice = CheckAdvice(first.Down);
         if (first.TakenOut.Count > 0)
         {
-            var lines = losses.SelectMany(static loss => loss.TakenOut).Select(static server => server.Worst)
-                .GroupBy(static line => line.Name).SelectMany(NamesFor);
+            var lines = first.TakenOut.Select(static server => $"{server.Worst.Proxy}/{server.Worst.Name}");
             advice = $"To bring back what was taken out: buoy server ready {string.Join(' ', lines)}";
         }
         else if (isReported && ofStatus!.Advice is { } general)
@@ -100,19 +103,6 @@ internal sealed class ServerProblems(IReadOnlyList<ServerRow> rows, ILookup<stri
 
         var state = isOutage ? ServiceState.Critical : ServiceState.Warning;
         return new(state, Text(losses), advice, isReported ? BackendDown : "");
-    }
-
-    /// <summary>Names lines for <c>buoy server</c>: by their common name, unless it would bring others back too.
-    /// </summary>
-    private IEnumerable<string> NamesFor(IGrouping<string, ServerRow> same)
-    {
-        bool hasOthers = rows.Except(same).Any(row => row.Name == same.Key && !row.IsUp);
-        if (same.Count() > 1 && !hasOthers)
-        {
-            return [same.Key];
-        }
-
-        return same.Select(static line => $"{line.Proxy}/{line.Name}");
     }
 
     /// <summary>A backend in which some servers are not up.</summary>

@@ -37,6 +37,9 @@ public sealed record Finding(Health Health, string Title, string Text)
     /// <summary>The advice for a screen that shows the servers' checks itself, if it differs there.</summary>
     public string? AdviceBesideServers { get; init; }
 
+    /// <summary>Whether it says that a node has no server up in some backend.</summary>
+    public bool LacksServers { get; init; }
+
     /// <summary>Whether the advice is to check the servers.</summary>
     public bool BlamesServers => AdviceBesideServers is not null;
 

@@ -21,7 +21,7 @@ internal sealed class ResourceFindings(ClusterOverview o)
                let passesNowhere = impairment is { Check: not null, Fitter.Count: 0 }
                let outage = Outage(ReasonOf(impairment), ImpairmentText.Title(impairment))
                    with { Quote = impairment.Reason, DeniesFailover = passesNowhere }
-               select impairment.Kind == "servers" ? outage.BlamingServers()
+               select impairment.Kind == "servers" ? outage.BlamingServers() with { LacksServers = true }
                    : outage with { Advice = MoveAdvice(impairment) + ImpairmentText.Advice(impairment) },
             .. from row in impairments.Count == 0 ? rows : []
                where row.Name == "BACKEND" && row.State.StartsWith("DOWN", StringComparison.Ordinal)
@@ -48,8 +48,11 @@ internal sealed class ResourceFindings(ClusterOverview o)
            where o.Takeover.All(t => t.Quote != impairment.Reason)
            let isStart = impairment.Kind == NodeImpairment.Start
            let title = isStart ? $"{impairment.Node} could not start {impairment.Resource} now" : same.Title
-           select Warning(ReasonOf(impairment), title, "", AdviceFor(impairment))
-               with { Quote = impairment.Reason, IsCause = isStart && IsDown(impairment.Resource) },
+           select Warning(ReasonOf(impairment), title, "", AdviceFor(impairment)) with
+           {
+               Quote = impairment.Reason, IsCause = isStart && IsDown(impairment.Resource),
+               LacksServers = impairment.Kind == "servers",
+           },
     ];
 
     private static Reason ReasonOf(NodeImpairment impairment) =>

@@ -15,6 +15,10 @@ public sealed record ServiceProblem(ServiceState State, string Text, string? Adv
     /// <inheritdoc cref="Finding.AdviceBesideServers"/>
     [JsonIgnore]
     public string? AdviceBesideServers { get; init; }
+
+    /// <inheritdoc cref="Finding.LacksServers"/>
+    [JsonIgnore]
+    public bool LacksServers { get; init; }
 }
 
 /// <summary>
@@ -124,7 +128,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         string? advice = finding.Advice is null ? null : facts.Spelled(finding.Advice);
         return new ServiceProblem(state, finding.Sentence, advice, finding.Label)
         {
-            AdviceBesideServers = finding.AdviceBesideServers,
+            AdviceBesideServers = finding.AdviceBesideServers, LacksServers = finding.LacksServers,
         };
     }
 

@@ -132,7 +132,7 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         }
 
         return NoTakeover($"{ImpairmentText.Title(impairment)}.", ImpairmentText.StandbyAdvice(impairment, _model))
-            with { Quote = impairment.Reason };
+            with { Quote = impairment.Reason, LacksServers = impairment.Kind == "servers" };
     }
 
     private Finding Ready(List<string> successors, string owner)

@@ -67,6 +67,8 @@ def test_large_site_on_a_phone_and_by_keyboard(start):
     until("the last node is refused", lambda: "no other node" in browser.evaluate("said"))
     pair.active.buoy("server", "drain", f"{LONG}3", "--force")
     until(lambda: text("#problems"), lambda: "buoy server ready" in text("#problems"))
+    until(lambda: text("#problems"), lambda: text("#problems").count("Critical") == 1
+          and "cannot serve" not in text("#problems"))
     look(browser, "large-console-outage")
 
     pair.active.ask(f"set server {BACKENDS[0]}/{LONG}1 state maint")

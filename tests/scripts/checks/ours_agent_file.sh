@@ -6,7 +6,7 @@ backend b
   server switched 127.0.0.1:8001 agent-file $PWD/number 0 agent-inter 20
 C
 states() {
-  api show stat | awk -F, '$1 == "b" && $2 != "BACKEND" { printf "%s %s;", $18 == "DOWN" ? "down" : "up", $19 }'
+  api show stat | awk -F, '$1 == "b" && $2 != "BACKEND" { printf "%s %s;", $18 ~ /^DOWN/ ? "down" : "up", $19 }'
 }
 are() { [ "$(states)" = "$1" ]; }
 expect() { until_true are "$1"; states; echo; }
