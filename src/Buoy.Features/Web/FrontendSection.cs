@@ -140,7 +140,7 @@ internal sealed class FrontendSection(
             <details class="more"><summary>{all.Count - NamedBackends} more backends with these servers</summary>
             {string.Join(", ", all.Skip(NamedBackends))}</details>
             """);
-        var lines = servers.OrderByDescending(static server => server.IsDown ? server.Health : Health.Good)
+        var lines = servers.OrderByDescending(static server => server.IsTakenOut ? Health.Good : server.Health)
             .Select(server => Server(server, id));
         return Html.Of($"""
             <div class="servers" id="{id}"><h4><b>{string.Join(", ", all.Take(NamedBackends))}</b> {count}</h4>

@@ -29,6 +29,9 @@ internal sealed class ServerGroup
 
     public bool IsDown => _deciding.Exists(static line => line.IsDown);
 
+    /// <summary>Whether an operator, and no check, keeps it from clients.</summary>
+    public bool IsTakenOut => Worst.State is "MAINT" or "DRAIN";
+
     /// <summary>The line whose state and check are shown.</summary>
     public ServerRow Worst => _deciding.Find(static line => line.IsDown)
         ?? _deciding.Find(static line => !line.IsUp) ?? _deciding[0];

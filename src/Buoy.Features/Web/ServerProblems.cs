@@ -112,7 +112,7 @@ internal sealed class ServerProblems(IReadOnlyList<ServerRow> rows, ILookup<stri
 
         /// <summary>The servers that an operator has taken out. They matter only if no other is up.</summary>
         public List<ServerGroup> TakenOut { get; } =
-            Servers.FindAll(server => HasNone && server.Worst.State is "MAINT" or "DRAIN");
+            Servers.FindAll(server => HasNone && server.IsTakenOut);
 
         /// <summary>Backends with the same cause share one problem.</summary>
         public string Cause => $"{HasNone} {ServerGroup.KeyOf(Down)} / {ServerGroup.KeyOf(TakenOut)}";
