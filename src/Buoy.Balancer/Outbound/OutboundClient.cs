@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using System.Text.RegularExpressions;
 using Buoy.Balancer.State;
 using Buoy.Linux;
 using Buoy.Tls;
@@ -14,7 +15,7 @@ namespace Buoy.Balancer.Outbound;
 /// The balancer's own HTTP requests (ACME, OCSP), under the <c>httpclient.…</c> settings. They run on the thread pool,
 /// and their results come back to the control thread.
 /// </summary>
-internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDisposable
+internal sealed partial class OutboundClient(EventLoop loop, BalancerState state) : IDisposable
 {
     private const int TimeoutSeconds = 30, MaxResponse = 1 << 20;
 
@@ -111,7 +112,8 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
             return $"no response within {TimeoutSeconds} s";
         }
 
-        return e.GetBaseException().Message.TrimEnd('.');
+        // .NET names a proxy that refuses with its password, and this text reaches the log and the status.
+        return UserInfo().Replace(e.GetBaseException().Message.TrimEnd('.'), "://");
     }
 
     /// <inheritdoc/>
@@ -141,6 +143,9 @@ internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDis
             }
         }
     }
+
+    [GeneratedRegex("://[^/]*@")]
+    private static partial Regex UserInfo();
 
     private static X509ChainPolicy Trust(IEnumerable<byte[]> texts)
     {
