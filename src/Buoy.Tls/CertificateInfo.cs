@@ -11,7 +11,7 @@ public readonly record struct NamePart(string Type, string Value);
 /// <summary>The fields of a certificate, parsed from its DER form.</summary>
 public sealed class CertificateInfo
 {
-    private const string SubjectAlternativeName = "2.5.29.17";
+    private const string SubjectAlternativeName = "2.5.29.17", BasicConstraints = "2.5.29.19";
 
     private static readonly Dictionary<string, string> ShortNames = new()
     {
@@ -62,7 +62,9 @@ public sealed class CertificateInfo
         {
             if (body.PeekTag() == new Asn1Tag(TagClass.ContextSpecific, 3, true))
             {
-                DnsNames = Names(body.ReadSequence(new Asn1Tag(TagClass.ContextSpecific, 3, true)).ReadSequence());
+                var extensions = body.ReadSequence(new Asn1Tag(TagClass.ContextSpecific, 3, true)).ReadSequence();
+                IsAuthority = MayIssue(extensions.Clone());
+                DnsNames = Names(extensions);
             }
             else
             {
@@ -108,6 +110,9 @@ public sealed class CertificateInfo
     public IEnumerable<string> HostNames => DnsNames.Concat(Subject.Where(p => p.Type == "CN").Select(p => p.Value));
 
     public bool IsSelfIssued => Subject.SequenceEqual(Issuer);
+
+    /// <summary>Whether its basic constraints let it issue certificates.</summary>
+    internal bool IsAuthority { get; }
 
     public byte[] Sha1 => SHA1.HashData(Der);
 
@@ -174,6 +179,28 @@ public sealed class CertificateInfo
         }
 
         return (validity.ReadGeneralizedTime(), text[2..]);
+    }
+
+    private static bool MayIssue(AsnReader extensions)
+    {
+        while (extensions.HasData)
+        {
+            var extension = extensions.ReadSequence();
+            if (extension.ReadObjectIdentifier() != BasicConstraints)
+            {
+                continue;
+            }
+
+            if (extension.PeekTag().HasSameClassAndValue(Asn1Tag.Boolean))
+            {
+                _ = extension.ReadBoolean();
+            }
+
+            // A sequence that begins with TRUE. A malformed value must not make the certificate unreadable.
+            return extension.ReadOctetString() is [0x30, _, 1, 1, not 0, ..];
+        }
+
+        return false;
     }
 
     private static List<string> Names(AsnReader extensions)

@@ -67,7 +67,9 @@ internal static class ChainOrder
     public static bool Renews(CertificateInfo next, CertificateInfo old)
     {
         var margin = next.KeyAlgorithm == old.KeyAlgorithm ? TimeSpan.Zero : TimeSpan.FromDays(1);
-        bool isRelated = IsIssuer(next, old) != IsIssuer(old, next);
+
+        // A private authority is often given the site's name as its own.
+        bool isRelated = IsIssuer(next, old) != IsIssuer(old, next) || (next.IsAuthority && !old.IsAuthority);
         return next.NotAfter - old.NotAfter > margin && !isRelated
             && NamesOf(next).Intersect(NamesOf(old), StringComparer.OrdinalIgnoreCase).Any();
     }

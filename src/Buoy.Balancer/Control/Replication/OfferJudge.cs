@@ -8,9 +8,10 @@ namespace Buoy.Balancer.Control.Replication;
 /// <param name="servedTree">The index of the files that serve now, or null if there are none.</param>
 internal sealed class OfferJudge(CertificateStore store, string? servedTree) : IDisposable
 {
-    /// <summary>A handshake takes milliseconds, and the whole check has a time limit.</summary>
-    private const int MaxHandshakes = 1000;
+    /// <summary>A handshake takes milliseconds, but a commit fails if the whole check takes 30 s.</summary>
+    private const int MaxHandshakes = 1000, PatienceMs = 10_000;
 
+    private readonly long _end = Environment.TickCount64 + PatienceMs;
     private readonly Dictionary<string, HandshakeVerdict> _verdicts = [];
     private TrialHandshake? _client;
 
@@ -38,7 +39,8 @@ internal sealed class OfferJudge(CertificateStore store, string? servedTree) : I
 
     private HandshakeVerdict? VerdictOn(string name)
     {
-        if (_verdicts.TryGetValue(name, out var known) || _verdicts.Count >= MaxHandshakes)
+        bool isEnough = _verdicts.Count >= MaxHandshakes || Environment.TickCount64 > _end;
+        if (_verdicts.TryGetValue(name, out var known) || isEnough)
         {
             return known;
         }
