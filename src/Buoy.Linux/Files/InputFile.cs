@@ -41,7 +41,14 @@ public static partial class InputFile
     {
         using var reader = new StreamReader(new MemoryStream(content), Encoding.Latin1);
         _ = reader.Peek();
-        return reader.CurrentEncoding.Preamble.IsEmpty ? content : Encoding.UTF8.GetBytes(reader.ReadToEnd());
+        return reader.CurrentEncoding switch
+        {
+            { Preamble.IsEmpty: true } => content,
+
+            // Decoding would replace the bytes of a line that was added in another encoding.
+            UTF8Encoding utf8 => content[utf8.Preamble.Length..],
+            _ => Encoding.UTF8.GetBytes(reader.ReadToEnd()),
+        };
     }
 
     /// <summary>

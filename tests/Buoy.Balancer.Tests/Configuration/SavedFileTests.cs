@@ -36,6 +36,24 @@ public sealed class SavedFileTests : IDisposable
         Assert.Equal(refusal is null ? "/a /ü" : "", string.Join(' ', entries));
     }
 
+    [Fact]
+    public void List_WithAMark_KeepsBytesThatAreNoUtf8()
+    {
+        File.WriteAllBytes(_scratch["list"], [.. Encoding.UTF8.Preamble, .. Encoding.Latin1.GetBytes("/ü\n")]);
+        var list = new PatternStore().Open(_scratch["list"], values: false, default, out _);
+        Assert.Equal("/ü", Encoding.Latin1.GetString(list!.Elements().Single().Key));
+    }
+
+    [Fact]
+    public void ListedPath_WithABlank_ClosesOnlyItsProxyAtAClustersStart()
+    {
+        File.WriteAllText(_scratch["list"], "/admin \n");
+        File.WriteAllText(_scratch["cfg"], "frontend f\n mode http\n bind :80\n"
+            + $" acl a path_beg -f {_scratch["list"]}\n http-request deny if a\nfrontend g\n bind :81\n");
+        var loaded = ConfigurationLoader.Load([_scratch["cfg"]], new() { SurvivesMistakes = true });
+        Assert.Equal(["f"], loaded.Config!.ClosedProxies);
+    }
+
     [Theory]
     [InlineData(" acl a path_beg -f LIST\n", "ends with a blank")]
     [InlineData(" acl a hdr_sub(user-agent) -f LIST\n", null)]
@@ -64,6 +82,14 @@ public sealed class SavedFileTests : IDisposable
         Assert.Equal(days, Math.Round((loaded.Facts.NotAfter - _now).TotalDays));
         Assert.Equal("/CN=ca", CertificateInfo.OnOneLine(loaded.Chain[0].Subject));
         Assert.Equal(isDamage, store.Damage.Count > 0);
+    }
+
+    [Fact]
+    public void Authority_WithTheSitesName_IsNoRenewal()
+    {
+        var store = new CertificateStore();
+        Assert.Equal(2, Load(store, "old ca namesake old.key").Chain.Count);
+        Assert.Empty(store.Damage);
     }
 
     [Theory]
@@ -114,6 +140,7 @@ public sealed class SavedFileTests : IDisposable
         {
             "root" => ("root", "root", 900),
             "ca" or "impostor" => ("ca", "root", 500),
+            "namesake" => ("www.a.test", "www.a.test", 900),
             "sub" => ("sub", "ca", 500),
             "deep" => ("www.a.test", "sub", 20),
             "new" => ("www.a.test", "ca", 90),

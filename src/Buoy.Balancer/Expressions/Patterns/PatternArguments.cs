@@ -172,6 +172,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
 
         if (HasNoBlanks && reference.Elements().FirstOrDefault(EndsWithBlank) is { } entry)
         {
+            HasBlankPath = true;
             _error = $"line {entry.Line} of the file '{file}' ends with a blank, so it would match no "
                 + $"{subject.Keyword}. Remove the blank";
             return;
@@ -182,6 +183,9 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
             reference.AddUser(_values, subject.Keyword, place, acl: true);
         }
     }
+
+    /// <summary>Whether the error is a listed path that ends with a blank, which 0.9.0 has loaded.</summary>
+    public bool HasBlankPath { get; private set; }
 
     /// <summary>Whether the text is compared with a part of a request's target, which no converter has decoded.
     /// </summary>

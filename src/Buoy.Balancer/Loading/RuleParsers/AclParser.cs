@@ -68,6 +68,7 @@ internal static class AclParser
             section.Context.Patterns, new PatternSubject(keyword, expression.Type, implied), section.Place);
         if (reader.Read(words, index + 1, out error) is not { } test)
         {
+            section.Context.ClosesProxy |= reader.HasBlankPath;
             return null;
         }
 
