@@ -106,6 +106,7 @@ public sealed class AlertTextTests
     [InlineData(ChatService.General, 200, "<html>Log in</html>", false, "accepted with status 200")]
     [InlineData(ChatService.General, 200, "{\"ok\":false}", true, "status 200, but")]
     [InlineData(ChatService.Discord, 200, "{\"id\":\"1\"}", false, "delivered")]
+    [InlineData(ChatService.Teams, 200, "{\"ticket\":7}", false, "accepted with status 200")]
     [InlineData(ChatService.Teams, 202, "", false, "accepted for later")]
     [InlineData(ChatService.Teams, 200, "Webhook message delivery failed", true, "status 200, but")]
     public void Response_IsJudgedByEvidence(ChatService service, int status, string body, bool fails, string text)

@@ -11,6 +11,8 @@ public sealed record Receipt(bool IsFailure, string Text)
 
     private const int MaxWords = 300;
 
+    private static readonly string[] ConnectorErrors = ["Webhook ", "Microsoft Teams endpoint"];
+
     /// <summary>What the recipient has said. It can hold a URL, so only root sees it.</summary>
     public string? Words
     {
@@ -35,10 +37,11 @@ public sealed record Receipt(bool IsFailure, string Text)
             return Failure($"status {status}") with { Words = text };
         }
 
-        // Healthchecks says "OK (not found)" or "OK (rate limited)", and Teams' connectors say "1" or an error.
+        // Healthchecks says "OK (not found)" or "OK (rate limited)". Teams' connectors report an error in a sentence,
+        // while a workflow says whatever its author has chosen.
         bool? isOk = OkField(text);
         bool isRefusal = isOk == false || text.StartsWith("OK (", StringComparison.Ordinal)
-            || (service == ChatService.Teams && status == 200 && text is not ("" or "1"));
+            || (service == ChatService.Teams && ConnectorErrors.Any(e => text.StartsWith(e, StringComparison.Ordinal)));
         if (isRefusal)
         {
             return Failure($"status {status}, but its response is a refusal") with { Words = text };
