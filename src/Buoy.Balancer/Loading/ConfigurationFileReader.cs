@@ -1,4 +1,3 @@
-using System.Text;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Language;
 
@@ -11,9 +10,7 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
 
     public void Read(string file, byte[] content)
     {
-        // Some editors begin a file with a byte-order mark; to HAProxy it is an unknown keyword.
-        ReadOnlySpan<byte> bare = content.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? content.AsSpan(3) : content;
-        string text = ByteText.Of(bare);
+        string text = ByteText.Of(content);
         int number = 0;
         sections.BeginFile();
         for (int start = 0; start < text.Length;)
@@ -36,6 +33,13 @@ internal sealed class ConfigurationFileReader(LoadingContext context, SectionDis
             if (line.Contains('\0'))
             {
                 context.AlertTight($"Stray NUL character at position {line.IndexOf('\0') + 1}.");
+                return;
+            }
+
+            // The rest of such a line would be lost without a word.
+            if (line.AsSpan().TrimEnd("\r \t").Contains('\r'))
+            {
+                context.AlertTight("a line ends with a lone CR. Save the file with LF or CRLF.");
                 return;
             }
 
