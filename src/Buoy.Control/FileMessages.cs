@@ -176,6 +176,9 @@ public sealed record SharingProblem(string Resource, string Node, string Kind, s
 {
     /// <summary>Why a commit has refused the edit. Null if none has.</summary>
     public string? Refusal { get; init; }
+
+    /// <summary>The edit has removed a file, which the others may still name.</summary>
+    public bool HasRemoved { get; init; }
 }
 
 /// <summary>Source-generated JSON of <see cref="FileCommand"/>.</summary>

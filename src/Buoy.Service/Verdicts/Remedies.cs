@@ -110,7 +110,12 @@ internal static partial class Remedies
         }
 
         string drop = $"If the edit was not intended: buoy apply --revision {current.Number}{name}";
-        return problem.Refusal is null ? $"{commit}. {drop}" : $"{drop}. Otherwise correct it, and apply again";
+        return problem switch
+        {
+            { Refusal: not null } => $"{drop}. Otherwise correct it, and apply again",
+            { HasRemoved: true } => $"{drop}. Otherwise see that no line names the removed file, and commit it",
+            _ => $"{commit}. {drop}",
+        };
     }
 
     /// <summary>

@@ -14,7 +14,8 @@ internal sealed class FileComparison
     private const int MaxDifferences = 50;
 
     /// <summary>In the place of a node's id in a key of digests.</summary>
-    private const string UnloadedKey = "unloaded", VariablesKey = "variables", DiskKey = "disk", RefusalKey = "refusal";
+    private const string UnloadedKey = "unloaded", VariablesKey = "variables", DiskKey = "disk", RefusalKey = "refusal",
+        RemovedKey = "removed";
 
     private readonly BalancerContext _context;
     private readonly ClusterJournal _journal;
@@ -54,6 +55,9 @@ internal sealed class FileComparison
 
     /// <inheritdoc cref="SharingProblem.Refusal"/>
     public string? RefusalOn(string name, uint node) => Published(name, RefusalKey, node);
+
+    /// <inheritdoc cref="SharingProblem.HasRemoved"/>
+    public bool HasRemovedOn(string name, uint node) => Published(name, RemovedKey, node) is not null;
 
     /// <summary>Null unless the node's worker hangs on a disk.</summary>
     public string? StallOn(string name, uint node) => Published(name, DiskKey, node);
@@ -103,6 +107,7 @@ internal sealed class FileComparison
             var refusals = survey.Edits.Count == 0 ? [] : _services.LogOf(setup.Name).Refusals.Of(survey.Edits);
             var refusal = refusals.Values.FirstOrDefault(static refusal => refusal.Kind != RefusalCause.NoConsent);
             Publish(setup.Name, RefusalKey, refusal?.Reason ?? "");
+            Publish(setup.Name, RemovedKey, survey.Edits.Exists(static edit => edit.Digest == "") ? "1" : "");
             Publish(setup.Name, VariablesKey, runs ? survey.LoadedVariables : "");
             Looked(setup, survey.Edits);
         }, error =>

@@ -177,6 +177,9 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         });
     }
 
+    public bool IsGoingBack(string balancer) =>
+        !IsOff && _services.LogOf(balancer) is { AwaitsVerdict: true, Head.Run.Failure: not null };
+
     /// <summary>A passive node runs no operation that would tell it of another conffile.</summary>
     private BalancerSetup WithPresentFiles(BalancerSetup setup)
     {
@@ -467,6 +470,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
                 yield return new SharingProblem(name, _nameOf(node), "unloaded", unloaded)
                 {
                     Refusal = _comparison.RefusalOn(name, node),
+                    HasRemoved = _comparison.HasRemovedOn(name, node),
                 };
             }
         }
