@@ -39,8 +39,8 @@ library() { # library NAME: copies it with those that it needs. ldd cannot read 
 }
 loader="$(LC_ALL=C readelf -l "$program" | sed -n 's/.*interpreter: \(.*\)\]/\1/p')"
 install -D -m 755 "$from$loader" "$fs$loader"
-# OpenSSL and PCRE2 are loaded by name.
-for name in $(needed "$program") libssl.so.3 libpcre2-8.so.0; do library "$name"; done
+# OpenSSL, PCRE2 and SQLite are loaded by name.
+for name in $(needed "$program") libssl.so.3 libpcre2-8.so.0 libsqlite3.so.0; do library "$name"; done
 if [ -e /etc/ssl/certs/ca-certificates.crt ]; then
   cp /etc/ssl/certs/ca-certificates.crt "$fs/etc/ssl/certs/"; package / /usr/sbin/update-ca-certificates
 fi

@@ -23,7 +23,8 @@ command -v dpkg-deb >/dev/null || { echo "dpkg-deb is missing (package dpkg)" >&
 installer="$program" libraries=/
 if [ -n "$target" ]; then
   bash "$here/portable.sh" "$target"; program="$root/out/$target/buoy"
-  libraries="$(bash "$here/sysroot.sh" bookworm "$target" libc6 libssl3 libpcre2-8-0 libgcc-s1 gcc-12-base base-files)"
+  libraries="$(bash "$here/sysroot.sh" bookworm "$target" libc6 libssl3 libpcre2-8-0 libsqlite3-0 libgcc-s1 \
+    gcc-12-base base-files)"
 fi
 case "$(od -An -tx1 -j18 -N1 "$program" | tr -d ' ')" in
 3e) arch=amd64 ;; b7) arch=arm64 ;; *) echo "$program: not for amd64 or arm64" >&2; exit 1 ;;

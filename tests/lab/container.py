@@ -16,7 +16,10 @@ from .machine import Machine
 from .sandbox import cgroups
 from .system import CACHE, LOGS, PROGRAM, REPOSITORY, require, sh, until
 
-DEBIAN_PACKAGES = "systemd,systemd-sysv,dbus,ifupdown,iproute2,ca-certificates,kmod,logrotate,procps,nftables"
+DEBIAN_PACKAGES = ("systemd,systemd-sysv,dbus,ifupdown,iproute2,ca-certificates,kmod,logrotate,procps,nftables,"
+                   "libsqlite3-0")
+# A cached system, and each layer on it, is made anew when that list changes.
+BASE = hashlib.sha256(DEBIAN_PACKAGES.encode()).hexdigest()[:8]
 NSPAWN_REBOOTS, DAY = 133, 86400
 DEBIAN_12, DEBIAN_13 = "bookworm", "trixie"
 
@@ -35,7 +38,7 @@ def once(directory: Path, script: str) -> Path:
 def debian(suite: str = DEBIAN_12) -> Path:
     """Debian with ifupdown. HAProxy and BIRD are only downloaded. The first call must be outside a sandbox."""
     download = "chroot root apt-get install -y --download-only --no-install-recommends"
-    return once(CACHE / f"failover-{suite}", f"""rm -rf --one-file-system root
+    return once(CACHE / f"failover-{suite}-{BASE}", f"""rm -rf --one-file-system root
         debootstrap --variant=minbase --include={DEBIAN_PACKAGES} {suite} root
         chroot root apt-get clean; chroot root apt-get update; mkdir -p root/bird/partial
         {download} haproxy; {download} -o Dir::Cache::archives=/bird bird2""") / "root"
@@ -43,7 +46,7 @@ def debian(suite: str = DEBIAN_12) -> Path:
 
 def layer(directory: Path, script: str, *files: Path, suite: str = DEBIAN_12) -> Path:
     """What a script changes in Debian, for all machines to share. It finds the files in /root."""
-    return once(directory, f"""rm -rf layer work; mkdir -p layer work root
+    return once(directory / BASE, f"""rm -rf layer work; mkdir -p layer work root
         mount -t overlay image -o lowerdir={debian(suite)},upperdir=layer,workdir=work root
         mount -t proc proc root/proc
         {''.join(f'cp {file} root/root; ' for file in files)}chroot root sh -ec {shlex.quote(script)}""") / "layer"

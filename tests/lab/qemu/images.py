@@ -22,10 +22,10 @@ KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 SUITES = {"5.10": "bullseye", "6.1": "bookworm", "6.12": "trixie"}
 # The bpftool of older releases does not show tcx attachments.
 TOOLS_SUITE = "trixie"
-PACKAGES = "bpftool busybox conntrack dash iproute2 ipvsadm kmod libpcre2-8-0 libssl3t64 nftables"
+PACKAGES = "bpftool busybox conntrack dash iproute2 ipvsadm kmod libpcre2-8-0 libsqlite3-0 libssl3t64 nftables"
 PROGRAMS = ["bpftool", "busybox", "conntrack", "dash", "ip", "ipvsadm", "kmod", "nft", "tc"]
 # What Buoy loads and those programs may not. The last three are for a program that is linked with an old glibc.
-LIBRARIES = ["libm.so.6", "libssl.so.3", "libcrypto.so.3", "libpcre2-8.so.0", "libz.so.1",
+LIBRARIES = ["libm.so.6", "libssl.so.3", "libcrypto.so.3", "libpcre2-8.so.0", "libsqlite3.so.0", "libz.so.1",
              "libdl.so.2", "libpthread.so.0", "librt.so.1"]
 MODULES = re.compile(r"e1000|virtio_(pci|net|console)|virtio-rng|8021q|bonding|bridge|dummy|veth|crc32c_generic"
                      r"|sch_ingress|cls_(bpf|u32)|act_(gact|bpf)|(inet|tcp|udp|unix)_diag"
