@@ -26,6 +26,7 @@ nav:
       - docs/checklist.md
   - Operate:
       - docs/status.md
+      - docs/traffic.md
       - docs/console.md
       - docs/changes.md
       - docs/pair.md
@@ -65,6 +66,7 @@ nav:
       - docs/reference/runtime-state.md
       - docs/reference/checks.md
       - docs/reference/probes.md
+      - docs/reference/traffic.md
       - docs/reference/trial.md
       - docs/reference/alerts.md
       - docs/reference/drill.md
@@ -98,5 +100,6 @@ nav:
       - docs/dev/design/routed.md
       - docs/dev/design/scheduler.md
       - docs/dev/design/splice.md
+      - docs/dev/design/traffic.md
       - docs/dev/design/trial.md
       - docs/dev/design/witness.md

@@ -48,6 +48,11 @@ public sealed class BalancerContext
     /// <summary>Called when a new process of a resource listens, and has left its list of loaded files.</summary>
     public Action<string> Loaded { get; set; } = static _ => { };
 
+    /// <summary>
+    /// Called with a resource's name, a number that is higher for each later process, and that process's counts.
+    /// </summary>
+    public Action<string, long, ReadOnlyMemory<byte>> Counted { get; set; } = static (_, _, _) => { };
+
     public IQuicConnections? Quic { get; set; }
 
     /// <summary>

@@ -19,6 +19,9 @@ internal sealed class BalancerLinks : IDisposable
     private readonly BalancerRoster _roster;
     private readonly BalancerContext _shared;
     private readonly string _resource;
+
+    /// <summary>The processes that were replaced, and still report what their last clients get.</summary>
+    private readonly List<Link> _replaced = [];
     private Link? _current, _next, _sender;
     private EventLoop.LoopTimer? _comparison;
     private bool _leads;
@@ -104,7 +107,7 @@ internal sealed class BalancerLinks : IDisposable
             return;
         }
 
-        _current?.Frames.Dispose();
+        RetireCurrent();
         _current = _next;
         _next = null;
         if (_current is { } link)
@@ -143,11 +146,25 @@ internal sealed class BalancerLinks : IDisposable
         _comparison?.Cancel();
         _current?.Frames.Dispose();
         _next?.Frames.Dispose();
+        _replaced.ForEach(static link => link.Frames.Dispose());
+    }
+
+    private void RetireCurrent()
+    {
+        if (_current is not { Counts: true, Frames.IsOpen: true } link)
+        {
+            _current?.Frames.Dispose();
+            return;
+        }
+
+        _replaced.Add(link);
+        link.Frames.Ended = () => _replaced.Remove(link);
+        link.Frames.Send(new Frame(FrameKind.Replaced));
     }
 
     private void Use(int fd)
     {
-        _current?.Frames.Dispose();
+        RetireCurrent();
         _current = new Link(_loop, fd, OnFrame);
         _shared.Processes[_resource] = _current.Process;
     }
@@ -243,6 +260,18 @@ internal sealed class BalancerLinks : IDisposable
 
     private void OnFrame(Link link, Frame frame)
     {
+        if (frame.Kind == FrameKind.Counts)
+        {
+            link.Counts = true;
+            _shared.Counted(_resource, link.Serial, frame.Body);
+            return;
+        }
+
+        if (_replaced.Contains(link))
+        {
+            return;
+        }
+
         if (link.IsAwaited)
         {
             link.IsAwaited = false;
@@ -329,12 +358,20 @@ internal sealed class BalancerLinks : IDisposable
 
     private sealed class Link
     {
+        private static long _made;
+
         public Link(EventLoop loop, int fd, Action<Link, Frame> onFrame) =>
             Frames = new(loop, fd, frame => loop.Contain("message", () => onFrame(this, frame)));
 
         public FrameLink Frames { get; }
 
         public RunningBalancer Process { get; } = new();
+
+        /// <summary>A later process has a higher one.</summary>
+        public long Serial { get; } = Interlocked.Increment(ref _made);
+
+        /// <summary>Whether the process has sent counts of its traffic.</summary>
+        public bool Counts { get; set; }
 
         /// <summary>The entry that empties the journal once this process is the current one.</summary>
         public Frame? Reload { get; init; }

@@ -89,6 +89,9 @@ public sealed record TrialBaseline(
     /// <summary>A backend that loses its last server takes the apply back, as a probe does.</summary>
     public bool GuardsBackends { get; init; }
 
+    /// <summary>Null if real clients do not judge the commit.</summary>
+    public ClientTerms? Clients { get; init; }
+
     /// <summary>A local probe follows the floating IP to another node.</summary>
     public bool HasPassed(string node, Probe probe) =>
         Passed.Any(before => before.Probe == probe && (before.Node == node || probe.IsLocal));
@@ -118,6 +121,9 @@ public sealed record TrialResult(IReadOnlyList<string> Failures)
 
     /// <inheritdoc cref="ApplyEnd.HasDownBackend"/>
     public bool HasDownBackend { get; init; }
+
+    /// <summary>Null unless real clients fare worse than before. They are asked only if nothing else fails.</summary>
+    public ClientJump? Clients { get; init; }
 
     /// <summary>A probe has refused the certificate, so the new one was no renewal.</summary>
     public bool IsCertificateFault { get; init; }

@@ -61,6 +61,12 @@ public sealed record RequestDifference(
     DifferenceKind Kind, string Effect, string Cause, double Weight, IReadOnlyList<string> Places,
     IReadOnlyList<string> Probes);
 
+/// <summary>A setting that no replay shows, and that the new files change in the same way in some places.</summary>
+/// <param name="Places">The first few of <paramref name="PlaceCount"/> sections or servers.</param>
+/// <param name="IsSuspect">It is a new time below a second without a unit, which needs a yes.</param>
+public sealed record SettingChange(
+    string Name, string Before, string After, IReadOnlyList<string> Places, int PlaceCount, bool IsSuspect);
+
 /// <summary>A probe that only the new files fail, by the balancer's own response or handshake.</summary>
 public sealed record BrokenProbe(string Node, Probe Probe, ProbeResult Result);
 
@@ -90,6 +96,11 @@ public sealed record CandidateReport(string? Problem = null)
     /// <summary>The number of requests in the sample for which a candidate had no result.</summary>
     public int Undecided { get; init; }
 
+    /// <summary>The number of requests in the sample that were beyond the limit of a trial.</summary>
+    public int Unasked { get; init; }
+
+    public IReadOnlyList<SettingChange>? Settings { get; init; }
+
     public int Probes { get; init; }
 
     public bool IsSampleOff { get; init; }
@@ -109,7 +120,11 @@ public sealed record CandidateReport(string? Problem = null)
 public sealed record UrlExplanation(
     string From, string To, ExplainedCertificate? Certificate, string? Frontend, IReadOnlyList<ExplainedStep> Steps,
     string? Backend, string Result, int? Status, IReadOnlyList<string>? Request, IReadOnlyList<string>? Response,
-    IReadOnlyList<string> Caveats);
+    IReadOnlyList<string> Caveats)
+{
+    /// <summary>What a client of HTTP/2 gets, if that is something else.</summary>
+    public UrlExplanation? Http2 { get; init; }
+}
 
 /// <param name="File">Null for a certificate that the balancer has generated.</param>
 /// <param name="Fault">Why a client would refuse it, if its names or dates say so.</param>

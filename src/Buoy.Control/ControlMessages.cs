@@ -147,6 +147,12 @@ public static class ControlCommand
     /// <summary>Keeps servers in the argument <c>state</c>. The body has one BACKEND/SERVER per line.</summary>
     public const string HoldServers = "hold-servers";
 
+    /// <summary>The body is a JSON <see cref="TrafficQuery"/>. Output: JSON <see cref="TrafficAnswer"/>.</summary>
+    public const string Traffic = "traffic";
+
+    /// <summary>Outputs what this node's clients have got since its daemon started, packed for the metrics.</summary>
+    public const string TrafficTotals = "traffic-totals";
+
     /// <summary>Orderly stop: resources are stopped or moved, the node leaves, the daemon exits.</summary>
     public const string Shutdown = "shutdown";
 }

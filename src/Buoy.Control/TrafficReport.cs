@@ -125,6 +125,9 @@ public sealed record TrafficReport(
     /// </summary>
     public IReadOnlyList<string>? Queueing { get; init; }
 
+    /// <summary>What fails a part of the node's clients. Only its first report has it.</summary>
+    public IReadOnlyList<FailingTraffic>? Failing { get; init; }
+
     [JsonIgnore]
     public bool IsServed => Ports?.Any(static p => p.State == PortState.Served) == true;
 }

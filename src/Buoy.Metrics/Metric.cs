@@ -8,6 +8,9 @@ public enum MetricKind
 
     /// <summary>Goes up and down.</summary>
     Gauge,
+
+    /// <summary>Counters of the values up to each bound, with their sum and number.</summary>
+    Histogram,
 }
 
 /// <summary>

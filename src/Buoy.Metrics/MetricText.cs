@@ -53,10 +53,37 @@ public sealed class MetricText
             return;
         }
 
-        var text = Of(metric).Append(metric.Name);
+        AddLine(Of(metric), metric.Name, metric.Labels, labels, value);
+    }
+
+    /// <summary>Adds the samples of a histogram.</summary>
+    /// <param name="buckets">Each bound, with the number of the values that do not exceed it.</param>
+    public void AddHistogram(
+        Metric metric, IEnumerable<(double Bound, long Count)> buckets, double sum, long count, params string[] labels)
+    {
+        if (!Includes(metric.Name))
+        {
+            return;
+        }
+
+        var text = Of(metric);
+        var written = buckets.Select(static b => (b.Bound.ToString("R", CultureInfo.InvariantCulture), b.Count));
+        foreach (var (bound, below) in written.Append(("+Inf", count)))
+        {
+            AddLine(text, $"{metric.Name}_bucket", [.. metric.Labels, "le"], [.. labels, bound], $"{below}");
+        }
+
+        AddLine(text, $"{metric.Name}_sum", metric.Labels, labels, sum.ToString("R", CultureInfo.InvariantCulture));
+        AddLine(text, $"{metric.Name}_count", metric.Labels, labels, $"{count}");
+    }
+
+    private static void AddLine(
+        StringBuilder text, string name, ReadOnlySpan<string> names, ReadOnlySpan<string> labels, string value)
+    {
+        text.Append(name);
         for (int i = 0; i < labels.Length; i++)
         {
-            text.Append(i == 0 ? '{' : ',').Append(metric.Labels[i]).Append("=\"").Append(LabelValue(labels[i]));
+            text.Append(i == 0 ? '{' : ',').Append(names[i]).Append("=\"").Append(LabelValue(labels[i]));
             text.Append('"');
         }
 
@@ -90,10 +117,17 @@ public sealed class MetricText
 
     /// <summary>Returns the HELP and TYPE lines that precede a metric's samples.</summary>
     public static string Header(Metric metric) => $"# HELP {metric.Name} {Escape(metric.Help)}\n"
-        + $"# TYPE {metric.Name} {(metric.Kind == MetricKind.Counter ? "counter" : "gauge")}\n";
+        + $"# TYPE {metric.Name} {NameOf(metric.Kind)}\n";
 
     /// <summary>Escapes a label's value for use between quotes.</summary>
     public static string LabelValue(string text) => Escape(text).Replace("\"", "\\\"", StringComparison.Ordinal);
+
+    private static string NameOf(MetricKind kind) => kind switch
+    {
+        MetricKind.Counter => "counter",
+        MetricKind.Histogram => "histogram",
+        _ => "gauge",
+    };
 
     private static string Escape(string text) =>
         text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);

@@ -59,6 +59,12 @@ public enum FrameKind : byte
     /// <summary>To a balancer: the <see cref="ProbeFlows"/>.</summary>
     Probes = 22,
 
+    /// <summary>From a balancer: what its clients have got since its last such frame.</summary>
+    Counts = 23,
+
+    /// <summary>To a balancer: another process has replaced it, so it may send only its counts from now on.</summary>
+    Replaced = 24,
+
     /// <summary>To a balancer: a <see cref="ServerStateOverride"/>.</summary>
     Held = 30,
 

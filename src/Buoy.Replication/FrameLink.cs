@@ -56,6 +56,14 @@ public sealed class FrameLink : IDisposable
         }
     }
 
+    /// <summary>Sends what the socket takes at once, for a process that is about to exit.</summary>
+    public void Flush()
+    {
+        while (IsOpen && SendSome() > 0)
+        {
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -73,17 +81,7 @@ public sealed class FrameLink : IDisposable
     /// </summary>
     private void OnReady()
     {
-        if (_unsent.IsEmpty)
-        {
-            _unsent = _buffer.AsMemory(0, _writer.Fill(_buffer));
-        }
-
-        if (!_unsent.IsEmpty)
-        {
-            // A failure shows when the socket is read.
-            _unsent = _unsent[Math.Max(0, ControlSocket.Send(_fd, _unsent.Span))..];
-        }
-
+        _ = SendSome();
         SetWriting(!_unsent.IsEmpty || !_writer.IsEmpty);
         Span<byte> input = stackalloc byte[BufferSize];
         int n = ControlSocket.Receive(_fd, input);
@@ -91,6 +89,19 @@ public sealed class FrameLink : IDisposable
         {
             End();
         }
+    }
+
+    private int SendSome()
+    {
+        if (_unsent.IsEmpty)
+        {
+            _unsent = _buffer.AsMemory(0, _writer.Fill(_buffer));
+        }
+
+        // A failure shows when the socket is read.
+        int sent = _unsent.IsEmpty ? 0 : Math.Max(0, ControlSocket.Send(_fd, _unsent.Span));
+        _unsent = _unsent[sent..];
+        return sent;
     }
 
     private void Deliver(Frame frame)

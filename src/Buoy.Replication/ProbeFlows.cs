@@ -15,14 +15,21 @@ public sealed class ProbeFlows(IEnumerable<IPEndPoint> targets, IEnumerable<IPAd
 
     public IReadOnlySet<IPAddress> Sources { get; } = sources.ToHashSet();
 
+    /// <summary>The host names that the probes ask for. Traffic is counted by these too.</summary>
+    public IReadOnlySet<string> Hosts { get; init; } = new HashSet<string>();
+
     public static ProbeFlows Read(Frame frame)
     {
         string[][] lines =
             [.. frame.Key.Split('\n').Select(static l => l.Split(' ', StringSplitOptions.RemoveEmptyEntries))];
-        return new(lines[0].Select(IPEndPoint.Parse), lines[1].Select(IPAddress.Parse));
+        return new(lines[0].Select(IPEndPoint.Parse), lines[1].Select(IPAddress.Parse))
+        {
+            Hosts = (lines.ElementAtOrDefault(2) ?? []).ToHashSet(),
+        };
     }
 
-    public Frame ToFrame() => new(FrameKind.Probes, $"{string.Join(' ', Targets)}\n{string.Join(' ', Sources)}");
+    public Frame ToFrame() => new(
+        FrameKind.Probes, $"{string.Join(' ', Targets)}\n{string.Join(' ', Sources)}\n{string.Join(' ', Hosts)}");
 
     public bool Contains(IPAddress source, IPEndPoint target) => Sources.Contains(source) && Targets.Contains(target);
 }

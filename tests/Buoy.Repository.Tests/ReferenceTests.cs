@@ -95,6 +95,8 @@ public sealed class ReferenceTests
         var balancer = (Array)Type.GetType("Buoy.Balancer.Metrics.BuoyMetrics, Buoy.Balancer")!
             .GetField("All", Hidden)!.GetValue(null)!;
         return typeof(Shell.Metrics.ClusterMetrics).GetFields(Hidden).Select(f => f.GetValue(null))
+            .Concat(Type.GetType("Buoy.Features.Traffic.TrafficMetrics, Buoy.Features")!.GetFields(Hidden)
+                .Select(f => f.GetValue(null)))
             .Concat(balancer.Cast<System.Runtime.CompilerServices.ITuple>().Select(t => t[0]))
             .Concat(Type.GetType("Buoy.Balancer.Extensions.Quic.QuicMetrics, Buoy.Balancer")!.GetFields(Hidden)
                 .SelectMany(f => f.GetValue(null) as object?[] ?? [f.GetValue(null)])).OfType<Metric>();

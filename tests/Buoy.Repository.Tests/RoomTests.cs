@@ -16,7 +16,7 @@ public sealed class RoomTests
         ["Buoy.Replication"] = ["Buoy.Linux"],
         ["Buoy.Catalog"] = [],
         ["Buoy.Cib"] = [],
-        ["Buoy.Control"] = [],
+        ["Buoy.Control"] = ["Buoy.Metrics"],
         ["Buoy.Membership"] = ["Buoy.Linux"],
         ["Buoy.Scheduler"] = ["Buoy.Cib"],
         ["Buoy.Agents"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Network", "Buoy.Replication", "Buoy.Linux"],

@@ -16,6 +16,7 @@ public sealed class TreeTests
     [Theory]
     [InlineData(@"File\.Move\(", "AtomicFile",
         "BalancerLauncher", // another process has written the file
+        "TrafficStore", // a damaged file is set aside
         "ServedTrees", // the name is the content, so that a full disk cannot stop the change
         "CibStore", // two files that change together, with a backup, in a project without system calls
         "FileInstaller", // all files of a version are on the disk before the first is renamed

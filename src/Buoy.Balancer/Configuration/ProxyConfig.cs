@@ -276,6 +276,15 @@ public sealed record TimeoutsConfig
     public int? ClientHandshake { get; init; }
     public int? ServerFin { get; init; }
     public int? Tarpit { get; init; }
+
+    /// <summary>Whether that time was written without a unit, which means milliseconds.</summary>
+    public bool IsClientBare { get; init; }
+
+    /// <inheritdoc cref="IsClientBare"/>
+    public bool IsServerBare { get; init; }
+
+    /// <inheritdoc cref="IsClientBare"/>
+    public bool IsTunnelBare { get; init; }
 }
 
 /// <summary>balance ALGORITHM ARGUMENT.</summary>

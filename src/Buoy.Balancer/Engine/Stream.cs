@@ -1,5 +1,6 @@
 using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Engine.Splicing;
+using Buoy.Balancer.State;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Engine;
@@ -156,7 +157,7 @@ internal unsafe struct ListenerContext
     public int Bind;
     public long* FrontendCounters;
     public long* BindCounters;
-    public State.ClientTally* Tally;
+    public ClientTally* Tally;
 
     /// <summary>The number of upcoming TCP clients whose first bytes are not read right after the accept.</summary>
     public int Silent;
@@ -231,6 +232,7 @@ internal unsafe struct Stream
         public uint KeyHash;
         public int AddedBytes;
         public long HandshakeMs;
+        public RequestMark Mark;
         public bool HasKey;
         public byte Hedged;
         public byte RequestCookie;
@@ -326,6 +328,9 @@ internal unsafe struct Stream
     /// HTTP: by how many bytes the request sent on a reused connection is longer than the one received.
     /// </summary>
     public ref int AddedBytes => ref Extra()->AddedBytes;
+
+    /// <summary>HTTP: what the counts of traffic need of the request.</summary>
+    public ref RequestMark Mark => ref Extra()->Mark;
 
     /// <summary>HTTP: the progress through the request's body.</summary>
     public ref BodyTracker RequestBody => ref Extra()->Request;
@@ -498,6 +503,18 @@ internal unsafe struct Stream
             EndCause = (byte)cause;
             EndPhase = (byte)phase;
         }
+    }
+
+    public RequestMark TakeMark()
+    {
+        if (_extras == null)
+        {
+            return default;
+        }
+
+        var mark = _extras->Mark;
+        _extras->Mark = default;
+        return mark;
     }
 
     /// <summary>Frees the extra fields if they all have their default values.</summary>

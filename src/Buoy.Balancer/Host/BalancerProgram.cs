@@ -288,6 +288,7 @@ public static class BalancerProgram
             FailedServers = previous is null ? [] : SocketTransfer.FetchFailedServers(previous),
             StartupLogs = () => messages.Written,
             RecentRequests = ClusterSocket.OpenSample(config, state.Shards, line.TransferFrom is not null, messages),
+            Traffic = config.ClusterSocket is null ? null : new(config, state.Shards),
         };
         using var control = parts.CreateControl(state);
         using var plane = parts.CreateDataPlane(state, control.Logs, control.Local);

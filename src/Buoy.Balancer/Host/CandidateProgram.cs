@@ -115,7 +115,9 @@ public static class CandidateProgram
         NameLookup.Outside = null;
         ProcessControl.Close(OutsideFd);
         var alerts = loaded.Diagnostics.Where(static d => d.Severity == Severity.Alert).Select(static d => d.Text);
-        var config = CandidateConfig.Of(loaded.Config ?? throw new IOException(string.Join('\n', alerts)));
+        var whole = loaded.Config ?? throw new IOException(string.Join('\n', alerts));
+        new CandidateTrace(TraceFd).Settings(UnseenSettings.Of(whole));
+        var config = CandidateConfig.Of(whole);
         var messages = new Messages(TextWriter.Null, quiet: true);
         return Limits.Apply(config, null, null, messages) ?? throw new IOException("it may open too few files");
     }
@@ -166,7 +168,8 @@ public static class CandidateProgram
         List<string> addresses = [];
         foreach (var bind in binds)
         {
-            trace.Write(TraceKind.Listener, $"{bind.EndPoint}", bind.AcceptProxy ? "proxy" : "");
+            string tls = bind.Tls is { IsOn: true } ? "tls" : "";
+            trace.Write(TraceKind.Listener, $"{bind.EndPoint}", bind.AcceptProxy ? "proxy" : "", tls);
             if (!FrontendChains.IsWildcard(bind.EndPoint!.Address))
             {
                 Isolation.AddLocalRoute(bind.EndPoint.Address);

@@ -594,12 +594,15 @@ internal sealed class ProxyParser(
         }
 
         int? set = ms == 0 ? null : ms;
+        bool isBare = value.All(char.IsAsciiDigit);
         var t = settings.Timeouts;
         settings.Timeouts = a switch
         {
-            "client" => t with { Client = set }, "server" => t with { Server = set }, "connect" =>
-                t with { Connect = set },
-            "check" => t with { Check = set }, "queue" => t with { Queue = set }, "tunnel" => t with { Tunnel = set },
+            "client" => t with { Client = set, IsClientBare = isBare },
+            "server" => t with { Server = set, IsServerBare = isBare },
+            "tunnel" => t with { Tunnel = set, IsTunnelBare = isBare },
+            "connect" => t with { Connect = set },
+            "check" => t with { Check = set }, "queue" => t with { Queue = set },
             "http-keep-alive" => t with { HttpKeepAlive = set }, "http-request" => t with { HttpRequest = set },
             "tarpit" => t with { Tarpit = set }, "client-fin" => t with { ClientFin = set },
             "client-hs" => t with { ClientHandshake = set },

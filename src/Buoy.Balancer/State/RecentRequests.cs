@@ -86,6 +86,7 @@ internal sealed class RecentRequests
             Method = ByteText.Of(text[entry.SniEnd..entry.MethodEnd]),
             Host = ByteText.Of(text[entry.MethodEnd..entry.HostEnd]),
             Path = ByteText.Of(text[entry.HostEnd..entry.PathEnd]),
+            IsHttp2 = entry.IsMultiplexed,
             Weight = entry.Weight,
         };
     }

@@ -11,7 +11,7 @@ internal struct SampleEntry
 
     public SocketAddressBytes Client, Listener, ProxiedClient, ProxiedListener;
     public int Bind;
-    public bool HasProxyHeader, IsTls;
+    public bool HasProxyHeader, IsTls, IsMultiplexed;
 
     /// <summary>On the shards' clock, in seconds.</summary>
     public long Second;

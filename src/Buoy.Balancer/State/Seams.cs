@@ -31,6 +31,9 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// <summary>Null without a cluster, or if the sample is turned off.</summary>
     internal RecentRequests? RecentRequests { get; init; }
 
+    /// <summary>Null without a cluster.</summary>
+    internal TrafficTallies? Traffic { get; init; }
+
     internal InternalErrors InternalErrors { get; } = new();
 
     internal GuardLog Guards { get; } = new();

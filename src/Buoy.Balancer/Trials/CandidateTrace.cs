@@ -13,6 +13,12 @@ internal sealed class CandidateTrace(int fd)
     public void Write(TraceKind kind, params string[] fields) =>
         ProcessControl.Write(fd, Encoding.ASCII.GetBytes(new TraceEvent(kind, fields).ToLine()));
 
+    public void Settings(IEnumerable<UnseenSetting> settings)
+    {
+        var lines = settings.Select(static setting => setting.ToEvent().ToLine());
+        ProcessControl.Write(fd, Encoding.ASCII.GetBytes(string.Concat(lines)));
+    }
+
     public void Rule(SourcePlace place, RuleEffect effect) =>
         Write(TraceKind.Rule, place.File, $"{place.Line}", $"{effect}");
 

@@ -30,6 +30,9 @@ public sealed record SampledRequest(IPAddress Client, IPEndPoint Listener)
 
     public string Path { get; init; } = "";
 
+    /// <summary>It is set for HTTP/3 too, which gives the rules the same absolute URL.</summary>
+    public bool IsHttp2 { get; init; }
+
     /// <summary>How many requests it stands for.</summary>
     public double Weight { get; init; }
 
@@ -62,6 +65,7 @@ public sealed record SampledRequest(IPAddress Client, IPEndPoint Listener)
             Path = words[8],
             Weight = double.Parse(words[9], CultureInfo.InvariantCulture),
             Time = long.Parse(words[10], CultureInfo.InvariantCulture),
+            IsHttp2 = words.ElementAtOrDefault(11) == "h2",
         };
     }
 
@@ -71,6 +75,7 @@ public sealed record SampledRequest(IPAddress Client, IPEndPoint Listener)
         [
             $"{Client}", $"{Listener}", $"{Proxied?.Client}", $"{Proxied?.Listener}", Sni is null ? "plain" : "tls",
             Sni ?? "", Method, Host, Path, Weight.ToString(CultureInfo.InvariantCulture), $"{Time}",
+            IsHttp2 ? "h2" : "h1",
         ];
         return string.Join(' ', words.Select(Uri.EscapeDataString)) + '\n';
     }

@@ -3,7 +3,7 @@ namespace Buoy.Balancer.Trials;
 /// <summary>What a candidate reports. The comments name the fields of each kind.</summary>
 public enum TraceKind
 {
-    /// <summary>Before it is ready: the address and port, and "proxy" if it expects a PROXY header.</summary>
+    /// <summary>Before it is ready: the address and port, "proxy" if it expects a PROXY header, and "tls".</summary>
     Listener,
 
     /// <summary>Before it is ready: the SHA-1 of a certificate, its file, and "acme" if that may be outdated.</summary>
@@ -11,6 +11,9 @@ public enum TraceKind
 
     /// <summary>Before it is ready: it has Lua scripts, whose tasks may change maps and servers.</summary>
     Scripts,
+
+    /// <summary>Before it is ready: the fields of a <see cref="UnseenSetting"/>.</summary>
+    Setting,
 
     /// <summary>A connection is accepted: the frontend, and "inspects" if its rules wait for the first bytes.</summary>
     Frontend,

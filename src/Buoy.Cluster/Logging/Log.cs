@@ -119,6 +119,9 @@ internal static partial class Log
     [LoggerMessage(231, LogLevel.Information, "files: {Text}")]
     public static partial void Installed(ILogger log, string text);
 
+    [LoggerMessage(240, LogLevel.Warning, "traffic: {Text}")]
+    public static partial void Traffic(ILogger log, string text);
+
     [LoggerMessage(209, LogLevel.Warning, "alert agent {Path} ended with {Status}: {Reason}")]
     public static partial void Alert(ILogger log, string path, int status, string reason);
 

@@ -29,7 +29,7 @@ internal sealed record Caller(string User, string Groups)
         return IsTrusted || Reads(request)
             || request.Command is ControlCommand.CibApply or ControlCommand.Cleanup or ControlCommand.WaitIdle
             or ControlCommand.Explain or ControlCommand.MapList or ControlCommand.GroupList or AttributeCommand.Update
-            or AttributeCommand.Query;
+            or AttributeCommand.Query or ControlCommand.Traffic;
     }
 
     /// <summary>The URLs of alerts are secrets, and their programs run as root.</summary>
@@ -41,7 +41,7 @@ internal sealed record Caller(string User, string Groups)
     /// </summary>
     public static bool Reads(ControlRequest request) =>
         request.Command is ControlCommand.Facts or ControlCommand.CibQuery or ControlCommand.Membership
-            or ControlCommand.History or FencingCommand.History
+            or ControlCommand.History or FencingCommand.History or ControlCommand.TrafficTotals
         || (request.Command == ControlCommand.Drain && request.Arguments?.ContainsKey("limit") != true
             && request.Arguments?.ContainsKey("idle") != true);
 

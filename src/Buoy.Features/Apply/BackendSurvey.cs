@@ -29,11 +29,13 @@ internal static class BackendSurvey
     /// <summary>
     /// Asks the nodes that run a balancer for their counts. A node that does not respond is left out.
     /// </summary>
-    public static List<BackendCounts> Ask(ControlConnection daemon, ClusterOverview o, string resource)
+    public static List<BackendCounts> Ask(ControlConnection daemon, ClusterOverview o, string resource) =>
+        [.. ActiveNodes(o, resource).SelectMany(node => Ask(daemon, node, resource))];
+
+    public static IEnumerable<MemberReport> ActiveNodes(ClusterOverview o, string resource)
     {
         var active = ResourceQueries.NodesOf(o.View, resource).ToList();
-        return [.. o.Facts.Membership.Members.Where(node => node.Present && active.Contains(node.Name))
-            .SelectMany(node => Ask(daemon, node, resource))];
+        return o.Facts.Membership.Members.Where(node => node.Present && active.Contains(node.Name));
     }
 
     private static IEnumerable<BackendCounts> Ask(ControlConnection daemon, MemberReport node, string resource)

@@ -1,8 +1,11 @@
 using System.Net;
+using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Probes;
+using Buoy.Features.Relay;
+using Buoy.Features.Traffic;
 using Buoy.Linux;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
@@ -75,6 +78,26 @@ internal sealed class DaemonTrials(DaemonCall call) : IApplyTrial
         }
     }
 
+    /// <summary>A node that does not respond is left out.</summary>
+    private static List<string> AskActiveNodes(
+        ControlConnection daemon, ClusterOverview cluster, string resource, string request)
+    {
+        List<string> responses = [];
+        foreach (var node in BackendSurvey.ActiveNodes(cluster, resource))
+        {
+            try
+            {
+                responses.Add(NodeRequests.Ask(daemon, node, request));
+            }
+            catch (CibException)
+            {
+                // The probes have judged all the same.
+            }
+        }
+
+        return responses;
+    }
+
     /// <summary>Carries the judge's steps out until it has ended.</summary>
     private ProbeJudge Run(ProbeJudge judge, string resource)
     {
@@ -97,6 +120,16 @@ internal sealed class DaemonTrials(DaemonCall call) : IApplyTrial
                 case SendProbes send:
                     var outcomes = ProbeRound.Run(daemon, cluster!, send.Probes, send.Requests, send.IsOptional);
                     seen = new() { Outcomes = outcomes };
+                    break;
+                case MarkClients:
+                    _ = AskActiveNodes(daemon, cluster!, resource, $"{ClientHost.Mark} {resource}");
+                    break;
+                case WatchClients watch:
+                    Thread.Sleep(watch.AfterMs);
+                    string terms = JsonSerializer.Serialize(watch.Terms, TrafficJson.Default.ClientTerms);
+                    var verdicts = AskActiveNodes(daemon, cluster!, resource, $"{ClientHost.Judge} {resource} {terms}")
+                        .ConvertAll(json => JsonSerializer.Deserialize(json, TrafficJson.Default.ClientVerdict)!);
+                    seen = new() { Clients = verdicts };
                     break;
                 case AwaitRest rest:
                     AwaitIdle(daemon, rest.Seconds);

@@ -35,6 +35,11 @@ internal sealed class FailureOnsets
             Note(failure, now);
         }
 
+        foreach (var failing in traffic.SelectMany(static at => at.Failing ?? []))
+        {
+            Note($"{failing.Kind} {failing.Name}", DateTimeOffset.FromUnixTimeSeconds(failing.Since));
+        }
+
         _since = since;
 
         void Note(string failure, DateTimeOffset onset) =>

@@ -138,7 +138,10 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
         var names = Stored().Except(_deleted).ToList();
         var trees = from name in names
                     from commit in Unmerged(name)
-                    from byNode in new[] { commit.Trees, commit.Run?.WayBack?.Trees }
+                    from byNode in new[]
+                    {
+                        commit.Trees, commit.Run?.WayBack?.Trees, commit.Run?.Failure?.Forward?.Trees,
+                    }
                     select byNode?.GetValueOrDefault(services.Self);
         return ([.. names.SelectMany(VersionsOf)], [.. trees.OfType<string>()]);
     }

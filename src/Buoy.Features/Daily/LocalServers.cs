@@ -9,6 +9,19 @@ namespace Buoy.Features.Daily;
 /// <param name="Connections">The number of connections that carry a request or a TCP stream.</param>
 internal sealed record ListedServer(string Name, string Address, string State, int Connections, string Check)
 {
+    /// <summary>Null from a node of the last release.</summary>
+    public int? Weight { get; init; }
+
+    /// <summary>Its part of its backend's requests in the last five minutes. Null if there were none.</summary>
+    public double? Share { get; init; }
+
+    /// <summary>In those minutes, as <see cref="Failed"/> and <see cref="P95Ms"/>. TCP connections count too.</summary>
+    public long Requests { get; init; }
+
+    public long Failed { get; init; }
+
+    public long? P95Ms { get; init; }
+
     /// <inheritdoc cref="ServerRow.Tracked"/>
     internal string Tracked { get; init; } = "";
 
@@ -23,10 +36,34 @@ internal sealed record ListedServer(string Name, string Address, string State, i
         return new(cells[0], cells[1], cells[2], int.Parse(cells[3], CultureInfo.InvariantCulture), cells[4])
         {
             Tracked = cells.ElementAtOrDefault(5) ?? "", IsDnsSlot = cells.ElementAtOrDefault(6) == bool.TrueString,
+            Weight = int.TryParse(cells.ElementAtOrDefault(7), out int weight) ? weight : null,
         };
     }
 
-    public string[] Cells() => [Name, Address, State, $"{Connections}", Check];
+    public string[] Cells() =>
+    [
+        Name, Address, State, $"{Connections}", Check == "" ? "-" : Check, $"{Weight}",
+        Share is { } share ? $"{100 * share:0}%" : "-", $"{Failed}/{Requests}", P95Ms is { } ms ? $"{ms}ms" : "-",
+    ];
+
+    /// <summary>Adds what the clients of each server have got.</summary>
+    public static List<ListedServer> WithTraffic(List<ListedServer> servers, TrafficAnswer traffic)
+    {
+        var counted = traffic.Servers.ToDictionary(static server => server.Name);
+        var backends = traffic.Servers.ToLookup(static server => server.Name.Split('/')[0], server => server.Total)
+            .ToDictionary(static backend => backend.Key, static backend => backend.Sum());
+        return servers.ConvertAll(server =>
+        {
+            var own = counted.GetValueOrDefault(server.Name);
+            return server with
+            {
+                Share = backends.TryGetValue(server.Backend, out long all) ? (double)(own?.Total ?? 0) / all : null,
+                Requests = own?.Total ?? 0,
+                Failed = own?.Failed ?? 0,
+                P95Ms = own?.P95Ms,
+            };
+        });
+    }
 }
 
 /// <summary>The servers of this node's built-in balancers. It runs in the daemon, for <c>buoy server</c>.</summary>
@@ -42,8 +79,9 @@ internal static class LocalServers
         let slots = DnsSlots(socket)
         from row in Rows(socket, names)
         let connections = row.Sessions + older.GetValueOrDefault(row.Address)
-        let server = new ListedServer($"{row.Proxy}/{row.Name}", row.Address, row.State, connections, row.Check)
-        select string.Join('\t', server.Cells()) + $"\t{row.Tracked}\t{slots.Contains(server.Name)}\n");
+        let name = $"{row.Proxy}/{row.Name}"
+        select $"{name}\t{row.Address}\t{row.State}\t{connections}\t{row.Check}\t{row.Tracked}\t"
+            + $"{slots.Contains(name)}\t{row.Weight}\n");
 
     /// <summary>
     /// Sets the servers' state and returns an empty string. Throws <see cref="IOException"/> if a balancer refuses or

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Relay;
+using Buoy.Features.Traffic;
 using static Buoy.Features.Daily.DailyTask;
 
 namespace Buoy.Features.Daily;
@@ -12,11 +13,13 @@ internal static class ServerCommand
     public static Command Create()
     {
         var json = Json();
-        var list = Describe("list", "Lists the servers, with their connections from all nodes.", "server list");
+        var list = Describe("list", "Lists the servers, with their connections from all nodes. Share, failures and "
+            + "time are those of the last five minutes, and 95 % of the clients waited no longer.", "server list");
         list.Add(json);
-        list.SetAction(p => Run("server list", task => Print(ListServers(task, []),
+        list.SetAction(p => Run("server list", task => Print(WithTraffic(task, ListServers(task, [])),
             p.GetValue(json) ? DailyJson.Default.ListListedServer : null,
-            ["SERVER", "ADDRESS", "STATE", "CONNECTIONS", "CHECK"], static s => s.Cells())));
+            ["SERVER", "ADDRESS", "STATE", "CONNECTIONS", "CHECK", "WEIGHT", "SHARE", "FAILED", "TIME"],
+            static s => s.Cells())));
         return new("server", $"Takes servers out of the built-in balancer, and brings them back. {ExitCodes}")
         {
             list,
@@ -55,6 +58,22 @@ internal static class ServerCommand
         command.SetAction(p => Run($"server {state}", task => Set(task, new(
             p.GetValue(names)!, state, p.GetValue(only), p.GetValue(wait), p.GetValue(force), p.GetValue(timeout)))));
         return command;
+    }
+
+    /// <summary>A store that fails must not keep a deployment from its list.</summary>
+    private static List<ListedServer> WithTraffic(DailyTask task, List<ListedServer> servers)
+    {
+        var now = DateTimeOffset.Now;
+        try
+        {
+            var traffic = TrafficClient.Ask(task.Daemon, new(now.AddMinutes(-5), now) { WithServers = true });
+            return ListedServer.WithTraffic(servers, traffic);
+        }
+        catch (CibException e)
+        {
+            Warn($"shares, failures and times are not known: {e.Message}");
+            return servers;
+        }
     }
 
     private static void Set(DailyTask task, ServerStateRequest order)

@@ -43,6 +43,9 @@ internal sealed class ProbeHost(
     /// <summary>The floating IP and port of each probe.</summary>
     public IReadOnlySet<IPEndPoint> Targets { get; private set; } = new HashSet<IPEndPoint>();
 
+    /// <summary>The host name of each probe.</summary>
+    public IReadOnlySet<string> Hosts { get; private set; } = new HashSet<string>();
+
     /// <summary>The addresses from which any node's probes may come.</summary>
     public IReadOnlySet<IPAddress> Sources { get; private set; } = new HashSet<IPAddress>();
 
@@ -163,6 +166,8 @@ internal sealed class ProbeHost(
 
         var earlier = Targets;
         Targets = stored.Concat(_trials).Select(static probe => probe.Target).ToHashSet();
+        Hosts = stored.Where(static probe => !probe.OnlyConnects).Select(static probe => new Uri(probe.Url).IdnHost)
+            .ToHashSet();
         UpdateSources();
         if (!earlier.SetEquals(Targets))
         {

@@ -18,7 +18,7 @@ internal static class NodeRequests
     private const string Leave = "leave";
 
     /// <summary>The prefix of a successful response. Any other response is the message of an exception.</summary>
-    private const string Done = "done\n";
+    public const string Done = "done\n";
 
     public static string Ask(ControlConnection daemon, MemberReport node, string request)
     {

@@ -15,6 +15,8 @@ namespace Buoy.Features.Setup;
 /// <param name="Pem">The certificate and its key, or null if the user gave none.</param>
 internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IReadOnlyList<SiteServer> Servers)
 {
+    private const int BadRequest = 400;
+
     private byte[] Config => Encoding.UTF8.GetBytes(Site.HaproxyCfg());
 
     /// <summary>Throws <see cref="FormatException"/> with a message for the user, or what reading throws.</summary>
@@ -80,6 +82,14 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
                 + $"yet. If it is mistyped, edit {NodeFiles.Balancer} and run buoy apply");
         }
 
+        // That is what nginx and Apache give to plain HTTP on their port for TLS.
+        foreach (var server in Servers.Where(static s => s.Status == BadRequest))
+        {
+            Console.Error.WriteLine($"WARNING: the server {server.Address} responds to GET / with the status 400, so "
+                + "clients will get that. If that port expects TLS, name the one for plain HTTP, or add 'ssl' and "
+                + $"'ca-file' to its line in {NodeFiles.Balancer}. Then run buoy apply");
+        }
+
         if (IsSelfSigned)
         {
             Console.Error.WriteLine("WARNING: the certificate is self-signed, so browsers will warn");
@@ -116,7 +126,8 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
         return new($"{(Site.HasTls ? "https" : "http")}://{Site.Names[0]}/", address)
         {
             Text = serving.Select(static s => s.Text).Distinct().ToList() is [var text] ? text : null,
-            Status = serving.Select(static s => s.Status).Distinct().ToList() is [>= 400 and var code] ? code : null,
+            Status = serving.Select(static s => s.Status).Distinct().ToList() is [> BadRequest and var code]
+                ? code : null,
             IsInsecure = Site.HasTls,
             IsLocal = isRouted,
         };

@@ -59,6 +59,16 @@ internal sealed class TrafficHost(
     /// </summary>
     public Func<IReadOnlySet<IPAddress>> ProbeSources { get; set; } = static () => ReadOnlySet<IPAddress>.Empty;
 
+    /// <summary>The host names that the probes ask for.</summary>
+    public Func<IReadOnlySet<string>> ProbeHosts { get; init; } = static () => ReadOnlySet<string>.Empty;
+
+    /// <summary>What fails a part of this node's clients. It is called once a second.</summary>
+    public Func<List<FailingTraffic>> Failing { get; set; } = static () => [];
+
+    /// <summary>The nodes that have a floating IP and a built-in balancer behind it.</summary>
+    public List<string> Serving =>
+        [.. _reports.Values.SelectMany(static all => all).Where(r => r.Ports is not null).Select(static r => r.Node)];
+
     public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
         .Select(static r => r with
         {
@@ -171,9 +181,11 @@ internal sealed class TrafficHost(
     {
         var targets = Probed();
         var sources = ProbeSources();
-        if (!_probes.Targets.SetEquals(targets) || !_probes.Sources.SetEquals(sources))
+        var hosts = ProbeHosts();
+        bool hasSameFlows = _probes.Targets.SetEquals(targets) && _probes.Sources.SetEquals(sources);
+        if (!hasSameFlows || !_probes.Hosts.SetEquals(hosts))
         {
-            _probes = new(targets, sources);
+            _probes = new(targets, sources) { Hosts = hosts };
         }
 
         return _probes;
@@ -198,7 +210,13 @@ internal sealed class TrafficHost(
             }
         }
 
-        Publish([.. reports.Values]);
+        List<TrafficReport> all = [.. reports.Values];
+        if (Failing() is [_, ..] failing && all.Count > 0)
+        {
+            all[0] = all[0] with { Failing = failing };
+        }
+
+        Publish(all);
     }
 
     private Dictionary<string, TrafficReport> Measure(List<AddressHost> own)
@@ -335,6 +353,7 @@ internal sealed class TrafficHost(
         string states = string.Concat(reports.Select(static r =>
             $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} {string.Concat(r.Refusals ?? [])} "
             + $"{string.Concat(r.WithoutPorts ?? [])} {string.Concat(r.Queueing ?? [])} "
+            + string.Concat(r.Failing?.Select(static f => $"{f.Kind} {f.Name},") ?? [])
             + string.Concat(r.Ports?.Select(static p =>
                 $"{p.Port} {p.State} {p.Accepted > 0} {p.Answered > 0} {p.Drop is null} {p.Limit},") ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered)

@@ -35,11 +35,13 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
         var resources = overview.Resources.OrderByDescending(HealthOf).Select(Resource);
         string cluster = ring.ClusterName is "" ? "Buoy" : ring.ClusterName;
         string witness = ring.Witness is { } w ? $"Witness {w.Host}: {WitnessText.Line(w, ring)}." : "";
+        var history = ring.Sharing is null ? default : HistoryCharts.Section;
         return Html.Of($"""
             {Header(cluster, ring.NodeName, summary, problems.Count > 0)}
             {ProblemSection.Of(problems)}
             {Panel.Cards(overview, [])}
-            <div class="columns"><div>{traffic.Section(overview)}{Probes(summary)}{frontends.Section()}</div><div>
+            <div class="columns"><div>{traffic.Section(overview)}{history}
+            {Probes(summary)}{frontends.Section()}</div><div>
             <section id="nodes"><h2>Nodes</h2>{Table(overview.View.Nodes.Select(Node))}
             <p class="note">Votes: {ring.TotalVotes} of {ring.ExpectedVotes}; quorum needs {ring.Quorum}.
             {witness}</p></section>

@@ -23,7 +23,10 @@ internal sealed class ConsoleSite(string? password, bool actions)
     private const string Headers = "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
         + "Content-Security-Policy: default-src 'self'; img-src data:; frame-ancestors 'none'\r\n";
 
+    private static readonly string[] Styles = ["overview.css", "console.css", "uplot.css", "history.css"];
+
     private readonly TrafficSection _traffic = new();
+    private readonly HistoryCharts _history = new();
     private string _state = "";
     private SiteFacts? _site;
     private long _freshUntil, _siteFreshUntil;
@@ -34,8 +37,10 @@ internal sealed class ConsoleSite(string? password, bool actions)
         { Method: not ("GET" or "HEAD") } => new("405 Method Not Allowed", "expected GET\n"),
         { Path: "/" } => Ok("html", Html.Asset("console.html").Replace("<!-- state -->", State())),
         { Path: "/state" } => Ok("html", State()),
-        { Path: "/console.css" } => Ok("css", Html.Asset("overview.css") + Html.Asset("console.css")),
-        { Path: "/console.js" } => Ok("javascript", Html.Asset("console.js")),
+        { Path: "/console.css" } => Ok("css", string.Concat(Styles.Select(Html.Asset))),
+        { Path: "/console.js" } => Ok("javascript", Html.Asset("console.js") + Html.Asset("history.js")),
+        { Path: "/uplot.js" } => Ok("javascript", Html.Asset("uplot.js")),
+        _ when request.Path.Split('/') is ["", "history", var range] && HistoryCharts.Has(range) => History(range),
         _ => new("404 Not Found", "the console is at /\n"),
     };
 
@@ -106,6 +111,18 @@ internal sealed class ConsoleSite(string? password, bool actions)
         var reply = ConsoleActions.Run([.. request.Path.Split('/').Skip(1).Select(Uri.UnescapeDataString)]);
         _freshUntil = 0;
         return reply;
+    }
+
+    private WebReply History(string range)
+    {
+        try
+        {
+            return new("200 OK", _history.Json(range), "application/json", Headers);
+        }
+        catch (CibException e)
+        {
+            return new("503 Service Unavailable", e.Message + "\n");
+        }
     }
 
     private string State()

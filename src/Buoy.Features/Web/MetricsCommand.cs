@@ -86,6 +86,11 @@ internal static class MetricsCommand
             var text = new MetricText();
             var facts = LocalFacts.Ask(daemon);
             new ClusterMetrics(facts, DateTimeOffset.Now) { Rows = BalancerState.ForVerdict(facts) }.Write(text);
+            if (daemon.Request(ControlCommand.TrafficTotals) is { Status: ControlStatus.Ok } totals)
+            {
+                new Traffic.TrafficMetrics(Convert.FromBase64String(totals.Output)).Write(text);
+            }
+
             var addresses = new CibResources(facts.Cib.Root).Primitives.SelectMany(static r => r.Addresses);
             return new(text.ToString(), [.. addresses.Where(static a => IPAddress.IsValid(a)).Select(IPAddress.Parse)]);
         }

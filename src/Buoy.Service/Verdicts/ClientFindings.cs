@@ -1,4 +1,5 @@
 using Buoy.Control;
+using Buoy.Metrics.Traffic;
 using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
@@ -60,7 +61,9 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
     [
         .. Ports.Where(static p => p.Counts.IsFailing).Select(static p => Failure(p.At, p.Counts)),
         .. reports.SelectMany(static at => at.Refusals ?? [], Refusal),
-        .. Ports.Where(static p => p.Counts.Drop is not null).Select(static p => Warning(Reason.ClientsFail,
+        .. PartlyFailing.DistinctBy(static f => (f.Kind, f.Name)).Select(PartialFailure),
+        .. Ports.Where(static p => p.Counts.Drop is not null).Select(static p => Warning(
+            Reason.ClientsFail,
             $"Many clients of {Name(p.At, p.Counts.Port)} get no response",
             $"{p.Counts.Drop!.Now} % got one from {p.At.Node} in the last 10 s, and {p.Counts.Drop.Before} % before.",
             LimitAdvice(p.At) ?? $"Try each server from {p.At.Node}. One can pass its check and still fail clients.")),
@@ -74,6 +77,10 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
             $"Another host uses {r.Address}", $"{r.Stranger} claimed it in the last five minutes.",
             "Find that MAC address at the switch, and give its host another IP address.")),
     ];
+
+    /// <summary>Where a whole port fails, that finding says more.</summary>
+    private IEnumerable<FailingTraffic> PartlyFailing => Ports.Any(static p => p.Counts.IsFailing)
+        ? [] : reports.SelectMany(static at => at.Failing ?? []);
 
     public bool AreServedAt(string resource) => reports.Any(r => r.Resource == resource && r.IsServed);
 
@@ -96,6 +103,22 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         PortState.NotChecked => "not-checked",
         _ => "idle",
     };
+
+    private static Finding PartialFailure(FailingTraffic failing)
+    {
+        string subject = failing.Kind switch
+        {
+            SubjectKind.Site => failing.Name,
+            SubjectKind.Backend => $"backend {failing.Name}",
+            _ => $"server {failing.Name}",
+        };
+        string others = failing.IsBesideSiblings ? "at the other servers" : "before";
+        string usual = failing.UsualPercent is { } percent ? $", and {percent:0.#} % {others}" : "";
+        string option = failing.Cause.Backend == "" ? "" : $" --backend {failing.Cause.Backend}";
+        return Doubt(Reason.ClientsFail, $"Many requests to {subject} fail",
+            $"{failing.Failed} of the last {failing.Total} have failed{usual}: {failing.Cause.Describe()}.",
+            $"Look at that cause. A server can pass its check and still fail clients. buoy traffic{option} has more.");
+    }
 
     private static Finding Failure(TrafficReport at, PortReport port)
     {

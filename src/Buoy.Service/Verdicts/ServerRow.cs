@@ -6,6 +6,9 @@ public sealed record ServerRow(string Proxy, string Name, string State, int Sess
     /// <summary>New sessions in the last second.</summary>
     public int Rate { get; init; }
 
+    /// <summary>A server's present weight.</summary>
+    public int Weight { get; init; }
+
     /// <summary>A server's IP address and port; empty where the balancer does not report them.</summary>
     public string Address { get; init; } = "";
 

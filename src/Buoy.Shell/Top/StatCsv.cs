@@ -26,6 +26,7 @@ public static class StatCsv
         return new(Text("pxname"), Text("svname"), Text("status"), (int)(Number("scur") ?? 0), Text("check_status"))
         {
             Rate = (int)(Number("rate") ?? 0),
+            Weight = (int)(Number("weight") ?? 0),
             Address = Text("addr"),
             Tracked = Text("tracked"),
             IsServer = Text("svname") is not ("FRONTEND" or "BACKEND") && Text("type") != "3",

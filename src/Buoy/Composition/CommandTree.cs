@@ -16,6 +16,7 @@ using Buoy.Features.Protection;
 using Buoy.Features.Scale;
 using Buoy.Features.Setup;
 using Buoy.Features.Status;
+using Buoy.Features.Traffic;
 using Buoy.Features.Web;
 using Buoy.Features.Witness;
 using Buoy.Install;
@@ -48,6 +49,8 @@ internal static class CommandTree
         {
             Heading = "Every day",
         },
+        new("traffic [--at TIME]", "say what clients got, who failed them, and how long they waited",
+            TrafficCommand.Create),
         new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes",
             ApplyCommand.Apply),
         new("diff", "show how the other nodes' haproxy.cfg and its files differ",

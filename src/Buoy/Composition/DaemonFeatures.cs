@@ -16,6 +16,7 @@ using Buoy.Features.Protection;
 using Buoy.Features.Quic;
 using Buoy.Features.Relay;
 using Buoy.Features.Traffic;
+using Buoy.Features.Traffic.History;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
@@ -50,8 +51,12 @@ internal sealed record DaemonFeatures(
         var traffic = new TrafficHost(
             loop, daemon.Addresses!, Balancers, daemon.Controller, daemon.Send, text => Log.Guard(daemon.Logger, text))
         {
-            Probed = () => probes.Targets, ProbeSources = () => probes.Sources,
+            Probed = () => probes.Targets, ProbeSources = () => probes.Sources, ProbeHosts = () => probes.Hosts,
         };
+        var history = new HistoryHost(daemon, Balancers.Hub, () => traffic.Serving, () => Balancers.Setups.Count > 0);
+        var clients = new ClientHost(daemon, history, resource => sharing?.IsGoingBack(resource) == true);
+        Balancers.Counted = clients.OnCounts;
+        traffic.Failing = clients.Failing;
         var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);
         var alerts = new AlertHost(daemon, () => StatusSampler.Sample(daemon.Call));
         var relay = new ProbeRelay(loop, daemon.Engine.LocalNodeId, ServeRelayed, daemon.Send, daemon.Respond);
@@ -69,8 +74,8 @@ internal sealed record DaemonFeatures(
         // behind its records.
         return
         [
-            acme, quic, replica, sharing, reload, traffic, evidence, probes, alerts, relay, new DrainHost(daemon),
-            protection,
+            acme, quic, replica, sharing, reload, traffic, history, evidence, probes, alerts, relay,
+            new DrainHost(daemon), protection,
         ];
 
         void CannotCommit(string resource, string? user, bool mayBeSkipped, Action<ReloadResult?> done) =>
@@ -78,6 +83,11 @@ internal sealed record DaemonFeatures(
 
         Task<string> ServeRelayed(string text)
         {
+            if (clients.Serve(text) is { } response)
+            {
+                return response;
+            }
+
             // The commands that send such a request print the status last, which must show an apply's certificates.
             evidence.Refresh();
             if (text.StartsWith(ProbeRequest.Prefix, StringComparison.Ordinal))

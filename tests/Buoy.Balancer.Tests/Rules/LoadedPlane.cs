@@ -35,7 +35,8 @@ internal sealed class LoadedPlane : IDisposable
         Assert.Empty(Logs.Open());
         Logs.Start();
         _counters = new Counters(shards, Config.Proxies.Count, Config.Servers.Count, Config.Binds.Count);
-        var state = new BalancerState(Config, _counters, _table, shards);
+        Traffic = new(Config, shards);
+        var state = new BalancerState(Config, _counters, _table, shards) { Traffic = Traffic };
         _plane = new DataPlane(state, Logs, null, TlsChannels.For(Config));
         Assert.Empty(_plane.Bind());
         _plane.Start();
@@ -44,6 +45,8 @@ internal sealed class LoadedPlane : IDisposable
     public int Port { get; } = Harness.FreePort();
 
     public BalancerConfig Config { get; }
+
+    public TrafficTallies Traffic { get; }
 
     public LogSink Logs { get; }
 

@@ -1,5 +1,6 @@
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
+using Buoy.Metrics.Traffic;
 
 namespace Buoy.Cluster.Tests;
 
@@ -43,6 +44,39 @@ public sealed class ApplyCoordinatorTests
         {
             Assert.IsType<JudgeFiles>(Assert.Single(_coordinator.Handle(new ApplyTick(), later, 2000)));
         }
+    }
+
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData(RequestOutcome.NoServer, false)]
+    [InlineData(RequestOutcome.NoResponse, true)]
+    public void Commit_ThatClientsTakeBack_GoesForwardOnlyIfThePreviousFilesFailAlike(
+        RequestOutcome? afterwards, bool goesForward)
+    {
+        static TrialResult Failing(RequestOutcome cause) =>
+            Passes with { Clients = new(OutcomeKind.Failed, null, 30, 100, 20, 0, new("", "", "web/a", cause, 30)) };
+        var head = Head with
+        {
+            Revisions = [new(Stamp, default, "n1", RevisionCause.Apply, "new")],
+            Run = Head.Run! with
+            {
+                WayBack = new("old", "old", Head.History, new Dictionary<string, string>()),
+                Edits = [new("/haproxy.cfg", "1", IsConfiguration: true)],
+            },
+        };
+        var facts = Installed with { Commits = [head] };
+        _coordinator.Handle(new ApplyTick(), facts, 0);
+        var effects = _coordinator.Handle(new FilesJudged(Stamp, Failing(RequestOutcome.NoResponse)), facts, 10);
+        var back = Assert.IsType<CommitFiles>(Assert.Single(effects)).Commit;
+        Assert.Equal("old", back.Version);
+
+        facts = facts with { Commits = [back], Online = [new(1, "n1", new(back.Id, true, null))], NextStamp = 400 };
+        Assert.IsType<JudgeFiles>(Assert.Single(_coordinator.Handle(new ApplyTick(), facts, 20)));
+        effects = _coordinator.Handle(new FilesJudged(back.Id, afterwards is { } c ? Failing(c) : Passes), facts, 30);
+        Assert.Equal(goesForward ? ["new"] : [], effects.OfType<CommitFiles>().Select(e => e.Commit.Version));
+        Assert.Equal(!goesForward, effects.OfType<PublishRefusal>().Any());
+        Assert.All(effects.OfType<PublishVerdict>(), e => Assert.Contains("30 of 100 requests", e.Verdict.Error));
+        Assert.All(effects.OfType<CommitFiles>(), e => Assert.Null(e.Commit.Run!.Baseline!.Clients));
     }
 
     [Fact]
@@ -103,6 +137,9 @@ public sealed class ApplyCoordinatorTests
     [InlineData("reload", "half the addresses", null)]
     [InlineData("reload", "most addresses", "turn away 3 of the 4")]
     [InlineData("reload", "crash", "crashed")]
+    [InlineData("apply", "no unit", "needs --yes")]
+    [InlineData("yes", "no unit", null)]
+    [InlineData("reload", "no unit", "timeout server is 30 ms, because it has no unit")]
     [InlineData("reload", "no candidate", null)]
     [InlineData("reload", "certificate", "loses its certificate")]
     public void Change_IsCommittedOrRefused_ByWhatItsStageShows(string door, string finding, string? refusal)
@@ -115,6 +152,8 @@ public sealed class ApplyCoordinatorTests
             "half the addresses" =>
                 Staged with { Trial = differs with { ServedAddresses = 4, AddressesTurnedAway = 2 } },
             "most addresses" => Staged with { Trial = differs with { ServedAddresses = 4, AddressesTurnedAway = 3 } },
+            "no unit" =>
+                Staged with { Trial = new() { Settings = [new("timeout server", "30 s", "30 ms", ["a"], 1, true)] } },
             "failed candidate" => Staged with { Trial = new("too slow") { HasFailed = true } },
             "crash" => Staged with { Trial = new("signal 11") { HasCrashed = true } },
             "no candidate" => Staged with { Trial = new("no namespaces") },

@@ -108,6 +108,7 @@ internal sealed class ApplyInvariants(ApplyWorld world)
 
         Count("went back", run.Failure is not null);
         Count("judged again for a late node", run is { IsLate: true, Failure: null });
+        Count("went forward again", run is { Unrelated: not null, Failure: null });
         Count("merged", run is { How: RevisionCause.Merge, Failure: null });
         Count("kept one side of a merge", run is { How: RevisionCause.Merge, Failure: not null });
         Count("conflict", commit.History.Conflicts.Count > 0);

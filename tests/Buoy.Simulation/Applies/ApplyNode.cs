@@ -3,6 +3,7 @@ using Buoy.Features.Apply;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Probes;
+using Buoy.Metrics.Traffic;
 using Buoy.Replication;
 
 namespace Buoy.Simulation.Applies;
@@ -14,6 +15,9 @@ namespace Buoy.Simulation.Applies;
 /// </summary>
 internal sealed class ApplyNode(ApplyWorld world, uint id)
 {
+    private static readonly ClientJump FailingClients =
+        new(OutcomeKind.Failed, null, 30, 100, 20, 0, new("", "web", "web/a", RequestOutcome.NoResponse, 30));
+
     private static readonly Probe SiteProbe = new("http://site/", "10.0.0.1");
 
     private readonly List<Frame> _stored = [];
@@ -342,6 +346,9 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
             ReadCluster => new() { Cluster = new(placement, [SiteProbe], []) },
             SendProbes send =>
                 new() { Outcomes = [.. send.Probes.Select(probe => new ProbeOutcome("all", probe, result))] },
+
+            // The servers fail now and then, whatever the files are.
+            WatchClients when world.Draw(0, 3) == 0 => new() { Clients = [new(IsOpen: false, FailingClients)] },
             _ => new(),
         };
     }

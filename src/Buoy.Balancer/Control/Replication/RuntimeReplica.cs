@@ -41,6 +41,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly Dictionary<long, Action> _syncs = [];
     private readonly CheckReporter _checks;
     private readonly TrafficReporter _traffic;
+    private readonly CountsReporter? _counts;
     private readonly InventoryReporter _inventory;
     private readonly RuntimeDigests _digests;
     private readonly NewerFiles _files;
@@ -78,6 +79,7 @@ internal sealed class RuntimeReplica : IDisposable
         _failed = new FailedServers(plane);
         plane.Operations.Resolved += _failed.OnResolved;
         _traffic = new TrafficReporter(plane) { IsHeld = _holds.Has };
+        _counts = plane.State.Traffic is { } tallies ? new(loop, tallies) : null;
         _hasOwnState = plane.State.Config.SavedServers.Count > 0;
         loop.Post(Tick);
     }
@@ -121,6 +123,7 @@ internal sealed class RuntimeReplica : IDisposable
         _inventory.Restart();
         _link = new FrameLink(_loop, fd, OnFrame) { Ended = EndSyncs };
         _link.Send(new Frame(FrameKind.Hello, string.Join(' ', _checks.Sources)));
+        _counts?.Attach(_link);
         foreach (var entry in _journal.Entries)
         {
             _link.Send(entry);
@@ -219,7 +222,11 @@ internal sealed class RuntimeReplica : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _link?.Dispose();
+    public void Dispose()
+    {
+        _counts?.Dispose();
+        _link?.Dispose();
+    }
 
     private void Report(DigestScope scope, IEnumerable<PartDigest> digests) =>
         _link?.Send(new Frame(FrameKind.Digests, Stamp: (long)scope, Body: PartDigest.Write(digests)));
@@ -341,7 +348,13 @@ internal sealed class RuntimeReplica : IDisposable
                 EndSync(frame.Stamp);
                 break;
             case { Kind: FrameKind.Probes }:
-                _plane.State.Tallies.Probes = State.ProbeFilter.For(ProbeFlows.Read(frame));
+                var probes = ProbeFlows.Read(frame);
+                _plane.State.Tallies.Probes = State.ProbeFilter.For(probes);
+                _counts?.AddSites(probes.Hosts);
+                break;
+            case { Kind: FrameKind.Replaced }:
+                _link = null;
+                EndSyncs();
                 break;
             case { Kind: FrameKind.Held }:
                 _holds.Take(ServerStateOverride.Read(frame));
@@ -647,6 +660,7 @@ internal sealed class RuntimeReplica : IDisposable
     {
         _loop.Schedule(TickMs, Tick);
         Tables.Limit();
+        _counts?.Report();
         if (CanReport && _traffic.Report() is { } traffic)
         {
             _link?.Send(traffic);

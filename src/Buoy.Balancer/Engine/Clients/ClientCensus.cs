@@ -84,6 +84,13 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         c->ListenerContext->Tally->LastServed = ClientOf(c);
     }
 
+    /// <summary>Identifies a client. One host can use any address of its IPv6 network, so that counts as one.</summary>
+    public static uint NetworkOf(Stream* c)
+    {
+        var address = AddressOf(&c->Address) ?? 0;
+        return Fold(address > uint.MaxValue ? address >> 64 : address);
+    }
+
     /// <summary>Counts an accepted client, and gives it the listener context of its destination address.</summary>
     public void Accept(Stream* c)
     {
@@ -140,11 +147,9 @@ internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
         c->ListenerContext->Tally->LastRejected = ClientOf(c);
     }
 
-    private static uint ClientOf(Stream* c)
-    {
-        var client = AddressOf(&c->Address) ?? 0;
-        return (uint)(client ^ (client >> 32) ^ (client >> 64) ^ (client >> 96));
-    }
+    private static uint ClientOf(Stream* c) => Fold(AddressOf(&c->Address) ?? 0);
+
+    private static uint Fold(UInt128 a) => (uint)(a ^ (a >> 32) ^ (a >> 64) ^ (a >> 96));
 
     /// <summary>An IPv4 address is the same number on a socket of either family.</summary>
     private static UInt128? AddressOf(SocketAddressBytes* socket)

@@ -318,6 +318,7 @@ internal sealed unsafe class SessionStart<TPoller>(
     private Outcome Refuse(Stream* c, ConnectionError error)
     {
         ClientCensus.Refuse(c, error);
+        _accounts.Traffic?.OnRefused(c, error);
         _accounts.LogHandshake(c, error);
         return Next.Close;
     }

@@ -47,6 +47,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         if (ruled is not { IsWaiting: true })
         {
             _sampler.OnRequest(c);
+            _accounts.Traffic?.OnRequest(c);
             _http.TakeRequest(c);
         }
 

@@ -139,6 +139,21 @@ internal sealed unsafe class Workspace : IDisposable
         return ReadBody(ref body, Head.Length, have, out _, out _) < 0 || body.Done;
     }
 
+    /// <summary>Returns the host that the request in the scratch buffer asks for, with any port.</summary>
+    public ReadOnlySpan<byte> HostOf(TargetParts target)
+    {
+        var host = target.HostAndPort;
+        for (int i = 0; i < Head.Count && host.IsEmpty; i++)
+        {
+            if (Head.Fields[i].Known == KnownField.Host)
+            {
+                host = HttpHead.Value(Scratch, Head.Fields[i]);
+            }
+        }
+
+        return host;
+    }
+
     public void Dispose()
     {
         NativeMemory.AlignedFree(_base);

@@ -84,6 +84,7 @@ internal sealed unsafe class SessionAccounting
         _scratch = work.Scratch;
         _destinations = destinations;
         _streams = streams;
+        Traffic = TrafficCounter.For(shard, work);
         _profiles = [.. _config.Proxies.Select(p => p.Logs.Select(static l => l.Profile).OfType<string>().Distinct()
             .Select(name => _config.LogProfiles[name]).ToArray())];
         _serverSamples = new SampleExpression[_config.Proxies.Count][];
@@ -131,6 +132,8 @@ internal sealed unsafe class SessionAccounting
             scope.MakeUniqueId = () => UniqueId(_streams.Described, scope);
         }
     }
+
+    public TrafficCounter? Traffic { get; }
 
     public void KeepRequestLine(Stream* c, byte* data, int length)
     {
@@ -190,6 +193,7 @@ internal sealed unsafe class SessionAccounting
         }
 
         c->Flags &= ~StreamFlags.InTransaction;
+        Traffic?.OnEnd(c);
         if (c->EndCause != 0 || c->BytesOut == 0)
         {
             ClientCensus.End(c, _config, _shard.Now);

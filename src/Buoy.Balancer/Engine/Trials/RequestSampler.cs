@@ -44,14 +44,7 @@ internal sealed unsafe class RequestSampler(
     {
         var head = work.Head;
         var target = new TargetParts(new(work.Scratch + head.Target, head.TargetLength));
-        var host = target.HostAndPort;
-        for (int i = 0; i < head.Count && host.IsEmpty; i++)
-        {
-            if (head.Fields[i].Known == KnownField.Host)
-            {
-                host = HttpHead.Value(work.Scratch, head.Fields[i]);
-            }
-        }
+        var host = work.HostOf(target);
 
         // Servlet containers put a session's id behind a semicolon.
         var path = target.PathAndQuery;
@@ -66,6 +59,7 @@ internal sealed unsafe class RequestSampler(
         if (!path.IsEmpty && SetTexts(ref entry, sni, new(work.Scratch + head.Method, head.MethodLength), host, path))
         {
             entry.IsTls = tls is not null;
+            entry.IsMultiplexed = c->Client.HttpMajor > 1;
             SetAddresses(ref entry, c);
         }
 

@@ -8,8 +8,9 @@ namespace Buoy.Features.Apply.Commits;
 /// 2. It waits for the result of each online node.
 /// 3. If a node could not install or load the files, the apply goes back.
 /// 4. If a probe passed before and fails now, the apply goes back, unless it was forced. So it does if a guarded
-///    backend loses its last server. Both count only in a partition that may serve.
-/// 5. The way back is an apply too. Its verdict says whether it has worked.
+///    backend loses its last server, or if real clients fare worse. All count only in a partition that may serve.
+/// 5. The way back is an apply too. Its verdict says whether it has worked. If real clients were the reason and fail
+///    with the previous files as well, the new ones were not the cause, and are committed again.
 /// 6. An active node that learns of an apply only after its verdict has the probes judge it again, because they have
 ///    not seen this node with these files.
 /// </summary>
@@ -83,16 +84,24 @@ internal sealed class ApplyJudge(uint self)
         }
         else if (facts.OpenRun is { } run && IsDue(run, facts, now) && NextStep(run, facts, now) is { } effect)
         {
-            effects.AddRange(RefusalOf(effect, run));
+            effects.AddRange(RefusalOf(effect, run, facts));
             effects.Add(effect);
         }
     }
 
-    private static IEnumerable<ApplyEffect> RefusalOf(ApplyEffect step, ApplyRun run)
+    /// <summary>Edits that may still go forward again count as refused only at the verdict.</summary>
+    private static IEnumerable<ApplyEffect> RefusalOf(ApplyEffect step, ApplyRun run, ApplyFacts facts)
     {
-        if (step is CommitFiles { Commit: { Run.Failure: { } failure } back } && run.Edits is [_, ..] edits)
+        var failure = step switch
         {
-            yield return new PublishRefusal(new(back.Id, RefusalCause.WentBack, run.How, edits, failure.Reasons[0]));
+            CommitFiles { Commit.Run.Failure: { Forward: null } final } => final,
+            PublishVerdict when run.Failure is { Forward: not null } => run.Failure,
+            _ => null,
+        };
+        if (failure is not null && run.Edits is [_, ..] edits)
+        {
+            long id = step is CommitFiles back ? back.Commit.Id : facts.Stamp;
+            yield return new PublishRefusal(new(id, RefusalCause.WentBack, run.How, edits, failure.Reasons[0]));
         }
     }
 
@@ -143,13 +152,23 @@ internal sealed class ApplyJudge(uint self)
             _trial = null;
         }
 
-        bool needsTrial = run.Baseline is not null && run.Failure is not { FailedUrls.Count: 0 };
+        bool needsTrial = run.Baseline is not null && run.Failure is not { FailedUrls.Count: 0, Clients: null };
         if (needsTrial && _trial is null && _failedTrials < MaxTrials)
         {
             return BeginTrial(run, facts, now);
         }
 
         // Rule 5.
+        if (run.Failure is { Clients: { } jump, Forward: { } forward } && FailsAlike(jump, _trial?.Clients))
+        {
+            var again = run with
+            {
+                Node = self, Failure = null, Unrelated = jump, Baseline = run.Baseline! with { Clients = null },
+            };
+            var commit = new NextCommit(facts, self).Change(forward.Files, again);
+            return new CommitFiles(commit with { Trees = forward.Trees });
+        }
+
         if (run.Failure is { } failure)
         {
             string error = ApplyTexts.WentBack(run, _trial);
@@ -166,9 +185,23 @@ internal sealed class ApplyJudge(uint self)
             return GoBack(_trial.IsCertificateFault ? run with { Renewals = null } : run, facts, reasons);
         }
 
+        if (_trial?.Clients is { } clients && !run.IsForced)
+        {
+            var reasons = new ApplyFailure([clients.Describe()], [], results.Warnings)
+            {
+                Clients = clients,
+                Forward = new NextCommit(facts, self).WayForward(),
+            };
+            return GoBack(run, facts, reasons);
+        }
+
         string? lateErrors = results.Errors.Count > 0 ? string.Join('\n', results.Errors) : null;
         return Conclude(facts, lateErrors, [.. results.Warnings, .. TrialWarnings(run), .. results.StandbyWarnings]);
     }
+
+    /// <summary>Another kind of failure, such as that of a server that is still coming back, excuses nothing.</summary>
+    private static bool FailsAlike(ClientJump first, ClientJump? again) =>
+        again?.Cause.Cause == first.Cause.Cause && again.Cause.Status == first.Cause.Status;
 
     private JudgeFiles? BeginTrial(ApplyRun run, ApplyFacts facts, long now)
     {
@@ -190,7 +223,9 @@ internal sealed class ApplyJudge(uint self)
             return run.IsIdle ? [] : [ApplyTexts.NotChecked];
         }
 
-        return _trial.Failures.Select(static line => $"{line}. To go back: buoy apply --undo").Concat(_trial.Warnings);
+        var failures = _trial.Failures.Select(static line => $"{line}. To go back: buoy apply --undo");
+        string[] unrelated = run.Unrelated is { } jump ? [ApplyTexts.WentForward(jump)] : [];
+        return [.. failures, .. unrelated, .. _trial.Warnings];
     }
 
     private ApplyEffect GoBack(ApplyRun run, ApplyFacts facts, ApplyFailure failure)

@@ -56,8 +56,11 @@ internal sealed class ApplyQueue(uint self)
                 pending.Step = ApplyStep.Staged;
                 break;
             case BaselineMeasured measured when Find(measured.Token) is { Step: ApplyStep.Measuring } pending:
-                pending.Baseline =
-                    measured.Baseline is { } known ? known with { GuardsBackends = pending.IsGuarded } : null;
+                pending.Baseline = measured.Baseline is not { } known ? null : known with
+                {
+                    GuardsBackends = pending.IsGuarded,
+                    Clients = new StageResults(pending, facts).ClientTerms,
+                };
                 pending.Step = ApplyStep.Measured;
                 break;
         }

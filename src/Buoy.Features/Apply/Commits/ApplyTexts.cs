@@ -85,13 +85,16 @@ internal static class ApplyTexts
             lines.AddRange([.. AfterWayBack(failure, trial), ChangeTheProbe]);
         }
 
-        if (failure.FailedUrls.Count > 0 || failure.HasLostBackend)
+        if (failure.FailedUrls.Count > 0 || failure.HasLostBackend || failure.Clients is not null)
         {
             lines.Add(HowToInsist(run.How));
         }
 
         return Lines(lines);
     }
+
+    public static string WentForward(ClientJump jump) => $"{jump.Describe()}. The previous files have failed in the "
+        + "same way, so the new ones stay. See: buoy traffic --last 5m";
 
     private static IEnumerable<string> AfterWayBack(ApplyFailure failure, TrialResult? trial)
     {

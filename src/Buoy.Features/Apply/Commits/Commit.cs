@@ -123,6 +123,9 @@ internal sealed record ApplyRun(long Id, uint Node, string How, string Content)
     /// <summary>The edits that it carries. They count as refused if it goes back.</summary>
     public IReadOnlyList<ChangedFile>? Edits { get; init; }
 
+    /// <summary>Why these files had gone back, before the previous ones failed in the same way.</summary>
+    public ClientJump? Unrelated { get; init; }
+
     /// <summary>If this is set, the commit is the way back.</summary>
     public ApplyFailure? Failure { get; init; }
 }
@@ -139,7 +142,16 @@ internal sealed record ApplyFailure(
 {
     /// <summary>No probe has failed, but a backend has lost its last server.</summary>
     public bool HasLostBackend { get; init; }
+
+    /// <summary>Null unless real clients were the reason.</summary>
+    public ClientJump? Clients { get; init; }
+
+    /// <summary>With <see cref="Clients"/>: what is committed again if the previous files fail as well.</summary>
+    public WayForward? Forward { get; init; }
 }
+
+/// <param name="Trees">By node: the tree that it has staged.</param>
+internal sealed record WayForward(PackedFiles Files, IReadOnlyDictionary<string, string>? Trees);
 
 /// <summary>What a node has made of a <see cref="Commit"/>.</summary>
 /// <param name="Applied">The commit's id, or 0 before the first one.</param>

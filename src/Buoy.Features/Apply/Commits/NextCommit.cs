@@ -66,6 +66,21 @@ internal sealed class NextCommit(ApplyFacts facts, uint self)
     public Commit Lapse() =>
         Make(Unchanged(_head!.Version, _head.Content), History, _head.Revisions) with { HasLapsed = true };
 
+    /// <summary>Returns what a later commit needs to make the head's change again.</summary>
+    public WayForward WayForward()
+    {
+        var head = _head!;
+        var revision = head.Revisions[0];
+        var changes = head.History.InEffect().Where(mark => mark.Commit == head.Id)
+            .Select(mark => new ChangedFile(mark.Path, mark.Digest, !revision.IsData) { Was = mark.Was });
+        var files = new PackedFiles
+        {
+            Version = head.Version, Content = head.Content, Permissions = revision.Permissions,
+            Configuration = head.Configuration, Changes = [.. changes], Bytes = revision.Bytes,
+        };
+        return new(files, head.Trees);
+    }
+
     /// <param name="merged">The rival whose merge has failed before it was committed.</param>
     public Commit Back(ApplyRun run, WayBack way, Commit? merged = null)
     {

@@ -20,6 +20,12 @@ internal sealed record CountServers(int AfterMs) : ProbeStep;
 internal sealed record SendProbes(IReadOnlyList<Probe> Probes, int Requests, Func<string, Probe, bool> IsOptional)
     : ProbeStep;
 
+/// <summary>The active nodes remember what their clients have got until now.</summary>
+internal sealed record MarkClients : ProbeStep;
+
+/// <param name="AfterMs">The pause before the active nodes are asked.</param>
+internal sealed record WatchClients(int AfterMs, ClientTerms Terms) : ProbeStep;
+
 internal sealed record AwaitRest(int Seconds) : ProbeStep;
 
 /// <summary>The result of a <see cref="ProbeStep"/>. It has only the part that the step has asked for.</summary>
@@ -31,15 +37,21 @@ internal sealed record Sighting
     public List<BackendCounts> Backends { get; init; } = [];
 
     public List<ProbeOutcome> Outcomes { get; init; } = [];
+
+    public List<ClientVerdict> Clients { get; init; } = [];
 }
 
 /// <summary>
-/// Measures what clients get before a commit, or judges one by the probes and the first health checks. It is pure: the
-/// result of the last step and the time go in, and the next step comes out. verdict.md, "An apply", has the rules.
+/// Measures what clients get before a commit, or judges one by the probes, the first health checks and real clients. It
+/// is pure: the result of the last step and the time go in, and the next step comes out. verdict.md, "An apply", has
+/// the rules.
 /// </summary>
 internal sealed class ProbeJudge
 {
     private const int PollMs = 25, FirstWaitMs = 300, CheckWaitMs = 6000, FailoverSeconds = 30;
+
+    /// <summary>A node ends its own watch sooner, unless its balancer is replaced again and again.</summary>
+    private const int ClientPollMs = 100, ClientWaitMs = 6000;
 
     private readonly IEnumerator<ProbeStep> _steps;
     private readonly TrialBaseline? _baseline;
@@ -105,6 +117,7 @@ internal sealed class ProbeJudge
         yield return new SendProbes([.. unlucky.Distinct()], ProbeRequest.Tries, static (_, _) => true);
         var passed = first.Concat(_seen.Outcomes).Where(static outcome => outcome.Result.Passed)
             .Select(static outcome => new PassedProbe(outcome.Node, outcome.Probe));
+        yield return new MarkClients();
         Measured = new(cluster.Placement, [.. passed], _backends, cluster.Down);
     }
 
@@ -120,7 +133,8 @@ internal sealed class ProbeJudge
 
         // After a crash of the committing node, no probe says anything until its successor serves.
         var parts = AwaitFailover(_cluster).Concat(AwaitChecks(MayLoseAll, FirstWaitMs)).Concat(RunProbes())
-            .Concat(AwaitRecovery()).Concat(ProbeAsChecksEnd()).Concat(AskSuccessor()).Concat(Conclude(baseline));
+            .Concat(AwaitRecovery()).Concat(ProbeAsChecksEnd()).Concat(AskSuccessor()).Concat(Conclude(baseline))
+            .Concat(AskClients(baseline));
         foreach (var step in parts)
         {
             yield return step;
@@ -209,6 +223,27 @@ internal sealed class ProbeJudge
             HasDownBackend = staysDown || lost.Exists(static backend => !backend.IsUndecided),
             IsCertificateFault = broken.Exists(static outcome => outcome.Result.IsCertificateFault),
         };
+    }
+
+    private IEnumerable<ProbeStep> AskClients(TrialBaseline baseline)
+    {
+        if (baseline.Clients is not { } terms || Result!.Failures.Count > 0)
+        {
+            yield break;
+        }
+
+        long until = _now + ClientWaitMs;
+        int pauseMs = 0;
+        ClientJump? jump;
+        do
+        {
+            yield return new WatchClients(pauseMs, terms);
+            jump = _seen.Clients.Find(static verdict => verdict.Jump is not null)?.Jump;
+            pauseMs = ClientPollMs;
+        }
+        while (jump is null && _seen.Clients.Exists(static verdict => verdict.IsOpen) && _now < until);
+
+        Result = Result with { Clients = jump };
     }
 
     private IEnumerable<ProbeStep> RunProbes()

@@ -62,6 +62,28 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
         }
     }
 
+    /// <summary>
+    /// Real clients judge what a probe could take back. A list is there to deny, and a yes or a trial may have
+    /// announced that. A changed time-out or limit shows only after a while.
+    /// </summary>
+    public ClientTerms? ClientTerms
+    {
+        get
+        {
+            const int ShortMs = 1000, LongMs = 5000;
+            if (!pending.IsGuarded || pending.Merge is not null)
+            {
+                return null;
+            }
+
+            // The files that the operator has agreed to are not tried a second time.
+            bool wasTriedBefore = pending.HasConsent(facts);
+            bool isData = !pending.Files.Changes.Concat(pending.Draft.Edits).Any(static file => file.IsConfiguration);
+            int minMs = Trial.ChangesSettings || wasTriedBefore ? LongMs : ShortMs;
+            return new(isData ? 0 : minMs, ExpectsDenials: isData || wasTriedBefore || Trial.TurnsAway);
+        }
+    }
+
     public bool BreaksProbe => BrokenProbes.Count > 0;
 
     /// <summary>No balancer would load anything.</summary>

@@ -14,7 +14,13 @@ internal sealed class TrialFindings(List<FileResponse> staged)
     private readonly List<CandidateReport> _reports =
         [.. staged.Select(static r => r.Trial).OfType<CandidateReport>().Where(static r => r.Problem is null)];
 
-    public bool HasDifferences => Differences.Any();
+    public bool HasDifferences => Differences.Any() || Settings.Any(static change => change.IsSuspect);
+
+    public bool ChangesSettings => Settings.Any();
+
+    /// <summary>The balancer itself would refuse some requests that it serves now.</summary>
+    public bool TurnsAway => Differences.Any(
+        static d => d.Kind is DifferenceKind.Handshake or DifferenceKind.LostPort or DifferenceKind.Denial);
 
     /// <summary>A candidate has crashed or given up. A machine that can run none has no such failure.</summary>
     public bool HasFailed => staged.Exists(static r => r.Trial is { HasCrashed: true } or { HasFailed: true });
@@ -27,6 +33,11 @@ internal sealed class TrialFindings(List<FileResponse> staged)
             if (staged.Find(static r => r.Trial is { HasCrashed: true }) is { } crashed)
             {
                 yield return $"a balancer with the new files has crashed in the trial on {crashed.Node}";
+            }
+
+            if (Settings.FirstOrDefault(static change => change.IsSuspect) is { } bare)
+            {
+                yield return $"{bare.Name} is {bare.After}, because it has no unit. Write the unit, such as s or ms";
             }
 
             int served = _reports.Sum(static r => r.ServedAddresses);
@@ -42,7 +53,8 @@ internal sealed class TrialFindings(List<FileResponse> staged)
     public IEnumerable<BrokenProbe> BrokenProbes =>
         _reports.SelectMany(static r => r.BrokenProbes ?? []).DistinctBy(static broken => (broken.Node, broken.Probe));
 
-    public string Text => string.Concat(Problems().Concat(Results()).Select(static line => line + '\n'));
+    public string Text => string.Concat(
+        Problems().Concat(Results()).Concat(SettingLines()).Select(static line => line + '\n'));
 
     /// <summary>The worst comes first, and then the most frequent.</summary>
     private IEnumerable<RequestDifference> Differences =>
@@ -60,6 +72,11 @@ internal sealed class TrialFindings(List<FileResponse> staged)
     private int Requests => _reports.Sum(static r => r.Requests);
 
     private int Undecided => _reports.Sum(static r => r.Undecided);
+
+    private int Unasked => _reports.Sum(static r => r.Unasked);
+
+    private IEnumerable<SettingChange> Settings => _reports.SelectMany(static r => r.Settings ?? [])
+        .DistinctBy(static change => (change.Name, change.Before, change.After, change.Places[0]));
 
     /// <summary>Returns the probes that pass now, and would fail with the new files.</summary>
     public List<BrokenProbe> Broken(TrialBaseline baseline) =>
@@ -94,7 +111,7 @@ internal sealed class TrialFindings(List<FileResponse> staged)
         var all = Differences.ToList();
         if (all.Count == 0)
         {
-            return [NoDifference()];
+            return [NoDifference(), .. LeftOut()];
         }
 
         List<string> lines = [.. all.Take(MaxDifferences).SelectMany(Describe)];
@@ -103,17 +120,49 @@ internal sealed class TrialFindings(List<FileResponse> staged)
             lines.Add($"The trial shows {Count(all.Count - MaxDifferences, "more difference")}.");
         }
 
-        if (Undecided > 0)
-        {
-            lines.Add($"These shares leave out {Count(Undecided, "request")} of the sample without a result.");
-        }
-
+        lines.AddRange(LeftOut());
         if (Requests is > 0 and < MinRequests)
         {
             lines.Add($"The sample has only {Count(Requests, "request")}, so the shares are rough.");
         }
 
         return lines;
+    }
+
+    private IEnumerable<string> LeftOut()
+    {
+        string[] reasons =
+        [
+            Undecided == 0 ? "" : $"{Undecided} had no result",
+            Unasked == 0 ? "" : $"{Unasked} were beyond its limit",
+        ];
+        if (Undecided + Unasked > 0)
+        {
+            yield return $"The trial has left out {Count(Undecided + Unasked, "request")} of the sample: "
+                + $"{string.Join(", and ", reasons.Where(static reason => reason != ""))}.";
+        }
+    }
+
+    private IEnumerable<string> SettingLines()
+    {
+        var all = Settings.ToList();
+        if (all.Count > 0)
+        {
+            yield return "No trial shows what these changes do:";
+        }
+
+        foreach (var change in all.Take(MaxDifferences))
+        {
+            int more = change.PlaceCount - change.Places.Count;
+            string places = string.Join(", ", change.Places) + (more > 0 ? $" and {more} more" : "");
+            string hint = change.IsSuspect ? ". A time without a unit is in milliseconds" : "";
+            yield return $"  {change.Name}: {change.After} in place of {change.Before}, in {places}{hint}";
+        }
+
+        if (all.Count > MaxDifferences)
+        {
+            yield return "  and more";
+        }
     }
 
     private IEnumerable<string> Describe(RequestDifference difference)
@@ -153,7 +202,6 @@ internal sealed class TrialFindings(List<FileResponse> staged)
             return $"A trial of {tried} shows no difference, but that sample is too small to tell.";
         }
 
-        string rest = Undecided == 0 ? "" : $"; {Undecided} more had no result";
-        return $"A trial of {tried} shows no difference{rest}.";
+        return $"A trial of {tried} shows no difference.";
     }
 }

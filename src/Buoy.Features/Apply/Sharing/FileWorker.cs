@@ -55,6 +55,9 @@ internal sealed class FileWorker : IDisposable
     /// <summary>For people: what is wrong if the thread is stalled.</summary>
     public string StallText { get; init; } = "a disk does not respond";
 
+    /// <summary>The part to which the status puts down an exception of a callback.</summary>
+    public string FaultName { get; init; } = Control.FaultReport.Files;
+
     /// <summary>The thread hangs in a read or a write.</summary>
     public bool IsStalled => EventLoop.Now - Volatile.Read(ref _progressAt) > StallMs;
 
@@ -140,8 +143,8 @@ internal sealed class FileWorker : IDisposable
         _ = _thread.Join(EndMs);
     }
 
-    /// <summary>On the loop: an exception switches the sharing of files off, and nothing else.</summary>
-    public void Contain(Action action) => _loop.Contain(Control.FaultReport.Files, action);
+    /// <summary>On the loop: an exception concerns only <see cref="FaultName"/>.</summary>
+    public void Contain(Action action) => _loop.Contain(FaultName, action);
 
     /// <summary>From a job: runs something on the loop.</summary>
     public void Post(Action action)

@@ -23,11 +23,16 @@ internal sealed class CandidateClient : IDisposable
     public CandidateClient(TraceReader trace)
     {
         _trace = trace;
-        foreach (var (kind, fields) in trace.Read())
+        foreach (var e in trace.Read())
         {
+            var (kind, fields) = e;
             if (kind == TraceKind.Listener)
             {
-                Listeners.Add((IPEndPoint.Parse(fields[0]), ExpectsProxyHeader: fields[1] != ""));
+                Listeners.Add((IPEndPoint.Parse(fields[0]), fields[1] != "", fields[2] != ""));
+            }
+            else if (kind == TraceKind.Setting)
+            {
+                Settings.Add(UnseenSetting.Of(e));
             }
             else if (kind == TraceKind.Certificate)
             {
@@ -39,7 +44,9 @@ internal sealed class CandidateClient : IDisposable
         }
     }
 
-    public List<(IPEndPoint Address, bool ExpectsProxyHeader)> Listeners { get; } = [];
+    public List<(IPEndPoint Address, bool ExpectsProxyHeader, bool IsTls)> Listeners { get; } = [];
+
+    public List<UnseenSetting> Settings { get; } = [];
 
     /// <param name="headers">They replace the usual ones of the same name.</param>
     public ReplayResult Replay(SampledRequest request, int limitMs, IReadOnlyList<string>? headers = null)
@@ -64,6 +71,7 @@ internal sealed class CandidateClient : IDisposable
             var result = Read(end, response, events) with
             {
                 Certificate = Describe(connection.Certificate, request.Sni),
+                IsHttp2 = connection.IsHttp2,
             };
             return lacksBytes && needsBytes ? result with { End = ReplayEnd.Unknown } : result;
         }
@@ -151,7 +159,7 @@ internal sealed class CandidateClient : IDisposable
             if (request.Sni is { } sni)
             {
                 _tls ??= TlsLibrary.Problem is { } problem ? throw new IOException(problem) : new TlsClientContext();
-                connection.Handshake(_tls, sni);
+                connection.Handshake(_tls, sni, request.IsHttp2);
                 if (!connection.IsEncrypted)
                 {
                     return (failure, null);
@@ -165,7 +173,7 @@ internal sealed class CandidateClient : IDisposable
                 return (failure, null);
             }
 
-            connection.Send(RequestText(request, headers));
+            connection.SendRequest(RequestText(request, headers), request.IsHttp2);
             return connection.ReadResponse() is { } response ? (ReplayEnd.Responded, response) : (failure, null);
         }
         catch (SocketException e)

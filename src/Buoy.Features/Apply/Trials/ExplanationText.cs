@@ -19,6 +19,20 @@ internal static class ExplanationText
             yield return ("certificate", Describe(certificate));
         }
 
+        var way = Way(explanation);
+        if (explanation.Http2 is { } other)
+        {
+            way = [("version", "HTTP/1.1"), .. way, ("version", "HTTP/2, as browsers use it"), .. Way(other)];
+        }
+
+        foreach (var row in way)
+        {
+            yield return row;
+        }
+    }
+
+    private static IEnumerable<(string Label, string Text)> Way(UrlExplanation explanation)
+    {
         foreach (var step in explanation.Steps)
         {
             string place = step.File is null ? "" : $"{Path.GetFileName(step.File)}:{step.Line}: ";

@@ -35,6 +35,7 @@ internal static class FileTrial
             return new(sample is null ? "the running balancer has given no sample of its requests" : null)
             {
                 IsSampleOff = isOff,
+                Settings = sample is null ? null : SettingsAlone(job),
             };
         }
 
@@ -57,6 +58,8 @@ internal static class FileTrial
             Requests = counted.Sum(static planned => planned.Count),
             Weight = counted.Sum(static planned => planned.Request.Weight),
             Undecided = plan.Except(counted).Sum(static planned => planned.Count),
+            Unasked = (sample?.Count ?? 0) - plan.Sum(static planned => planned.Count),
+            Settings = CompareSettings(served, next),
             Probes = counted.Select(static planned => planned.Probe).OfType<string>().Distinct().Count(),
             IsSampleOff = isOff,
             ServedAddresses = servedAddresses,
@@ -64,6 +67,28 @@ internal static class FileTrial
             Differences = [.. differences.Select(static same => Describe(same.Key, same))],
             BrokenProbes = BrokenProbes(served, next, probes.Where(origin => !slow.Contains(origin.Probe.Url))),
         };
+    }
+
+    private static List<SettingChange> CompareSettings(Candidate served, Candidate next)
+    {
+        var before = served.Run(static client => client.Settings);
+        var after = next.Run(static client => client.Settings);
+        return SettingComparison.Of(before.GetAwaiter().GetResult(), after.GetAwaiter().GetResult());
+    }
+
+    /// <summary>With nothing to replay, a candidate that fails is no reason to ask.</summary>
+    private static List<SettingChange>? SettingsAlone(CandidateJob job)
+    {
+        using var served = new Candidate(job.Arguments, job.ServedTree);
+        using var next = new Candidate(job.Arguments, job.Tree);
+        try
+        {
+            return CompareSettings(served, next);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
     }
 
     /// <summary>

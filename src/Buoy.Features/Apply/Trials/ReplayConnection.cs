@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Trials;
+using Buoy.Http.Http2;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Tls;
@@ -13,9 +14,13 @@ internal sealed class ReplayConnection : IDisposable
 {
     private const int MaxHeaders = 64 << 10;
 
+    [ThreadStatic]
+    private static Http2Scratch? _http2Tools;
+
     private readonly Socket _socket;
     private readonly byte[] _buffer = new byte[16 << 10];
     private TlsClientSession? _tls;
+    private SerialHttp2Client? _http2;
 
     public ReplayConnection(SampledRequest request, int limitMs)
     {
@@ -27,6 +32,8 @@ internal sealed class ReplayConnection : IDisposable
     public CertificateInfo? Certificate => _tls?.PeerCertificate;
 
     public bool IsEncrypted { get; private set; }
+
+    public bool IsHttp2 => _http2 is not null;
 
     /// <summary>Makes both addresses local, and binds a socket to the first. It closes with a reset.</summary>
     public static Socket Open(IPAddress client, IPAddress listener)
@@ -57,13 +64,14 @@ internal sealed class ReplayConnection : IDisposable
         {
             string family = client.AddressFamily == AddressFamily.InterNetwork ? "TCP4" : "TCP6";
             int port = ((IPEndPoint)_socket.LocalEndPoint!).Port;
-            Send($"PROXY {family} {client} {listener.Address} {port} {listener.Port}\r\n");
+            Send(Encoding.ASCII.GetBytes($"PROXY {family} {client} {listener.Address} {port} {listener.Port}\r\n"));
         }
     }
 
-    public void Handshake(TlsClientContext context, string sni)
+    public void Handshake(TlsClientContext context, string sni, bool offersHttp2)
     {
-        _tls = new TlsClientSession(context, sni == "" ? null : sni, verifyName: null, "\bhttp/1.1"u8);
+        var protocols = offersHttp2 ? "\u0002h2\bhttp/1.1"u8 : "\bhttp/1.1"u8;
+        _tls = new TlsClientSession(context, sni == "" ? null : sni, verifyName: null, protocols);
         var state = _tls.Handshake();
         while (state == HandshakeState.Waiting && Exchange())
         {
@@ -73,12 +81,17 @@ internal sealed class ReplayConnection : IDisposable
         IsEncrypted = state == HandshakeState.Done;
     }
 
-    /// <param name="text">Has one character for each byte.</param>
-    public void Send(string text)
+    /// <summary>With TLS the handshake has chosen the version. Without it, the client just knows.</summary>
+    /// <param name="text">The request in HTTP/1.1, with one character for each byte.</param>
+    public void SendRequest(string text, bool wantsHttp2)
     {
         byte[] bytes = Encoding.Latin1.GetBytes(text);
-        _tls?.Write(bytes);
-        _socket.Send(_tls?.Take() ?? bytes);
+        if (_tls is null ? wantsHttp2 : _tls.Protocol == "h2")
+        {
+            _http2 = new(_http2Tools ??= new(Http2Limits.For(MaxHeaders)), secure: _tls is not null);
+        }
+
+        Send(_http2?.Send(bytes) ?? bytes);
     }
 
     /// <summary>Says that nothing will come, so that no rule waits for it, and waits for the candidate to close.
@@ -112,13 +125,14 @@ internal sealed class ReplayConnection : IDisposable
                 continue;
             }
 
-            int count = Read();
+            int count = _http2 is { IsOver: true } ? 0 : Read();
             if (count <= 0)
             {
                 return null;
             }
 
-            text += Encoding.Latin1.GetString(_buffer, 0, count);
+            // One request needs no acknowledgements.
+            text += Encoding.Latin1.GetString(_http2?.Receive(_buffer.AsSpan(0, count), out _) ?? _buffer[..count]);
         }
 
         return null;
@@ -128,6 +142,12 @@ internal sealed class ReplayConnection : IDisposable
     {
         _tls?.Dispose();
         _socket.Dispose();
+    }
+
+    private void Send(byte[] bytes)
+    {
+        _tls?.Write(bytes);
+        _socket.Send(_tls?.Take() ?? bytes);
     }
 
     private int Read()

@@ -1,5 +1,7 @@
+using System.Text;
 using Buoy.Balancer.Trials;
 using Buoy.Control;
+using Buoy.Http;
 
 namespace Buoy.Features.Apply.Trials;
 
@@ -25,6 +27,8 @@ internal sealed record ReplayResult(ReplayEnd End)
 {
     public ExplainedCertificate? Certificate { get; init; }
 
+    public bool IsHttp2 { get; init; }
+
     public IReadOnlyList<ExplainedStep> Steps { get; init; } = [];
 
     public IReadOnlyList<ActedRule> Rules { get; init; } = [];
@@ -49,7 +53,8 @@ internal sealed record ReplayResult(ReplayEnd End)
         static line => line.StartsWith("location:", StringComparison.OrdinalIgnoreCase))?.Split('?')[0][9..].Trim();
 
     /// <summary>The path that the server would get. Null if it gets no HTTP request.</summary>
-    public string? Path => Request?[0].Split(' ', 2)[^1].Split('?')[0];
+    public string? Path => Request?[0].Split(' ', 2)[^1].Split('?')[0] is { } target
+        ? Encoding.Latin1.GetString(new TargetParts(Encoding.Latin1.GetBytes(target)).OriginForm) : null;
 
     public bool IsServed => End == ReplayEnd.Forwarded || (End == ReplayEnd.Responded && Status < 400);
 

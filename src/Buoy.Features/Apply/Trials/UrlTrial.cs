@@ -36,11 +36,30 @@ internal static class UrlTrial
 
         bool isProxied = client.Listeners.Exists(l => l.ExpectsProxyHeader && Takes(l.Address, to));
         var request = Request(asked, url, from, to) with { Proxied = isProxied ? (from, to) : null };
-        var result = client.Replay(request, RequestMs, [.. (asked.Headers ?? []).Select(BytesOf)]);
-        return new($"{from}", $"{to}", result.Certificate, result.Steps.FirstOrDefault()?.Text, result.Steps,
-            result.Backend, JsonNamingPolicy.SnakeCaseLower.ConvertName($"{result.End}"), result.Status,
-            Printable(result.Request), Printable(result.Response), result.Caveats);
+        if (url.Scheme == "tcp" && client.Listeners.Exists(l => l.IsTls && Takes(l.Address, to)))
+        {
+            request = request with { Sni = url.HostNameType == UriHostNameType.Dns ? url.IdnHost : "" };
+        }
+
+        List<string> headers = [.. (asked.Headers ?? []).Select(BytesOf)];
+        var result = client.Replay(request, RequestMs, headers);
+
+        // Browsers use HTTP/2 where they can, and its URL is absolute, which some rules do not expect.
+        var ofBrowser = url.Scheme == Uri.UriSchemeHttps
+            ? client.Replay(request with { IsHttp2 = true }, RequestMs, headers) : null;
+        bool differs = ofBrowser is { IsHttp2: true } && GistOf(ofBrowser) != GistOf(result);
+        return ExplanationOf(request, result) with { Http2 = differs ? ExplanationOf(request, ofBrowser!) : null };
     }
+
+    /// <summary>A rule's target may have a unique id, so the rules that have acted stand for it.</summary>
+    private static (ReplayEnd, int?, string?, string) GistOf(ReplayResult result) => (result.End,
+        result.End == ReplayEnd.Responded ? result.Status : null, result.Backend,
+        string.Join(' ', result.Rules.Select(static rule => $"{rule.File}:{rule.Line}")));
+
+    private static UrlExplanation ExplanationOf(SampledRequest request, ReplayResult result) => new(
+        $"{request.Client}", $"{request.Listener}", result.Certificate, result.Steps.FirstOrDefault()?.Text,
+        result.Steps, result.Backend, JsonNamingPolicy.SnakeCaseLower.ConvertName($"{result.End}"), result.Status,
+        Printable(result.Request), Printable(result.Response), result.Caveats);
 
     private static SampledRequest Request(UrlRequest asked, Uri url, IPAddress from, IPEndPoint to)
     {

@@ -23,7 +23,7 @@ function patch(shown, wanted) {
         if (name === "open" || value === old.getAttribute(name)) continue;
         if (value === null) old.removeAttribute(name); else old.setAttribute(name, value);
       }
-      patch(old, next);
+      if (!old.hasAttribute("data-own")) patch(old, next);
     }
   });
   while (shown.childNodes.length > children.length) shown.lastChild.remove();
