@@ -9,6 +9,7 @@
 #   run.sh large [--before PROGRAM] [--only TEXT] …                           large maps, many certificates and servers
 #   run.sh costs [--before PROGRAM] [CASE…]                                   rest, applies and checks, beside the last release
 #   run.sh active                                                             a request's cost with 1 to 8 active nodes
+#   run.sh history                                                            buoy traffic with a large site's full history
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.4
 #   run.sh http3 [--rounds N] [--same-libraries]                              HTTP/3 beside HAProxy 3.4
 #   run.sh udp [--rounds N] [--requests N]                                    udp-lb beside nginx's stream module
@@ -31,6 +32,7 @@ case "${1:-}" in
 figures) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.figures "${@:2}" ;;
 outages) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab times --filter median "${@:2}" ;;
 active) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab routed --filter cost --full -rP "${@:2}" ;;
+history) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab serving --filter large_history -rP "${@:2}" ;;
 chart) BUOY="$BUOY_PROGRAM" exec "$root/bench/pictures.py" measure chart ;;
 failover) BUOY="${BUOY:-$BUOY_PROGRAM}" exec "$root/buoy" test --long "$@" ;;
 move|guard|splice|early) exec bash "$0" failover -k "test_$1.py" "${@:2}" ;;
