@@ -12,7 +12,7 @@ public sealed class CommandTreeTests
     {
         ["status"] = 3, ["top"] = 102, ["history"] = 1, ["explain"] = 66, ["drill"] = 2, ["diff"] = 2, ["apply"] = 1,
         ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102, ["scale"] = 1, ["node"] = 3, ["move"] = 3,
-        ["server"] = 3, ["address"] = 3, ["revisions"] = 3,
+        ["server"] = 3, ["address"] = 3, ["revisions"] = 3, ["traffic"] = 3,
     };
 
     /// <summary>These work without a daemon. A new command must be in one of the two lists.</summary>

@@ -51,7 +51,7 @@ public sealed class ClientComparisonTests
         IEnumerable<ClientResult> Noise(Random random, int ms) => loud > 2 && ms < 0 ? [] : Enumerable.Range(0, 10)
             .Select(i => Result(uint.MaxValue - (uint)random.Next(loud), i % 3, ms < 0 ? Served : outcome));
         Fate fate = (random, _, _) => random.Next(50) == 0 ? ServerError : Served;
-        Assert.All(Judge(addresses, fate, Noise), v => Assert.Null(v.Jump));
+        Assert.All(Judge(addresses, fate, Noise, seeds: 16), v => Assert.Null(v.Jump));
     }
 
     [Theory]
@@ -133,7 +133,7 @@ public sealed class ClientComparisonTests
 
     private static List<ClientVerdict> Judge(
         int addresses, Fate fate, Func<Random, int, IEnumerable<ClientResult>>? noise = null, int changed = -1,
-        bool expectsDenials = false) => [.. Enumerable.Range(0, Seeds).Select(seed =>
+        bool expectsDenials = false, int seeds = Seeds) => [.. Enumerable.Range(0, seeds).Select(seed =>
     {
         var random = new Random(seed);
         var ledger = new ClientLedger();
