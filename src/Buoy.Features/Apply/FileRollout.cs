@@ -236,8 +236,13 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
         bool isNewNode = _log.LastResultOf(Self) is not { HasStarted: true } && !job.Choice.IsFirstStart
             && job.Head.History.Founders.Count > 0 && !job.Head.History.Founders.Contains(Self);
         long? missed = job.Choice.IsWhole ? job.Head.History.WholeAt : null;
+        bool wasReadHere = job.Head.Node == Self && run is
+        {
+            How: RevisionCause.Apply or RevisionCause.Reload or RevisionCause.Runtime, Unrelated: null, IsLate: false,
+        };
         return new(job.Head.Id)
         {
+            ReadHere = wasReadHere ? run!.Edits?.Select(static edit => edit.Path).ToHashSet() : null,
             ReplacesBefore = isNewNode ? long.MaxValue : ofRun ?? missed,
             HasLostStore = job.Choice is { Installed: 0, IsFirstStart: false }
                 && _log.LastResultOf(Self) is { HasStarted: true },

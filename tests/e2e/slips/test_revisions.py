@@ -396,3 +396,20 @@ def test_upgrade_is_refused_if_it_would_change_what_is_loaded(scene):
     for node in nodes:
         headers = node.shell(f"curl -skD- --noproxy '*' -o/dev/null https://{scene.addresses[node]}/")
         assert "x-job: 1" in headers and ("x-own" in headers) == (node is passive), headers
+
+
+def test_edit_that_is_taken_back_during_its_commit_stays_on_the_disk(scene):
+    active, passive = setups.web(scene)
+    served = active.file(HAPROXY_CFG).read_text()
+    active.write(HAPROXY_CFG, changed(31))
+
+    # The commit has read the edit, and waits for the other node.
+    passive.freeze(True)
+    reloading = active.spawn(*active.inside("buoy", "reload"))
+    time.sleep(1)
+    active.write(HAPROXY_CFG, served)
+    passive.freeze(False)
+    assert reloading.wait(60) == 0
+    assert active.file(HAPROXY_CFG).read_text() == served
+    active.shell("buoy reload")
+    assert all_have(scene, HAPROXY_CFG, served)

@@ -21,6 +21,10 @@ internal sealed record DiskRules(long Time)
 
     /// <summary>For a way back: only these files, which the commit itself has written. The edit stays.</summary>
     public IReadOnlySet<string>? Only { get; init; }
+
+    /// <summary>The commit has read these from this disk. Any other content is a later edit, even the served one.
+    /// </summary>
+    public IReadOnlySet<string>? ReadHere { get; init; }
 }
 
 /// <summary>
@@ -129,7 +133,7 @@ internal sealed class DiskFollower
         }
 
         bool isServed = digest == (_before[path]?.Source ?? "");
-        if (rules.Only?.Contains(path) == false)
+        if (rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
         {
             return false;
         }
