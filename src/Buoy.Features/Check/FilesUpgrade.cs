@@ -13,6 +13,10 @@ internal static class FilesUpgrade
 {
     private const int AskMs = 5000;
 
+    /// <summary>That release reports a file's new content at once, and up to so much later that it is not loaded.
+    /// </summary>
+    private const int DraftMs = 4000;
+
     /// <summary>Returns why the upgrade would change what a balancer serves, with the cure, or null.</summary>
     public static string? Obstacle(string resource, RevisionPreview preview)
     {
@@ -28,12 +32,19 @@ internal static class FilesUpgrade
             return null;
         }
 
-        if (LoadedOtherwise(resource, sharing, earlier.Files.Digests()) is [_, ..] differing)
+        var differing = LoadedOtherwise(resource, sharing, earlier.Files.Digests());
+        if (differing.Count > 0)
+        {
+            Thread.Sleep(DraftMs);
+            differing = LoadedOtherwise(resource, RingUpgrade.AskDaemon()?.Sharing ?? sharing, earlier.Files.Digests());
+        }
+
+        if (differing.Count > 0)
         {
             return $"The nodes have loaded different versions of {ApplyTexts.Name(differing)}, and after the upgrade "
                 + "all would load the same.\nIf that is on purpose, name those files: "
                 + $"crm resource meta {resource} set {LocalFiles.Attribute} {string.Join(',', differing)}\n"
-                + "Otherwise run 'buoy apply' on the node that has the right files.";
+                + "Otherwise copy the right files to each node, and run 'buoy reload' there.";
         }
 
         // A standby has any edit of its disk in effect, and its upgrade leaves the runtime state on the active node.
