@@ -197,6 +197,7 @@ internal sealed class ApplyHost
             IsCatchingUp = _services.Hub.IsCatchingUp,
             HasQuorum = cluster.HasQuorum,
             MayServe = MayServe(cluster),
+            HasActiveNode = HasActiveNode(),
             IsOtherOpen = IsOtherOpen(),
             Served = served is null ? null : new(
                 _services.Trees.Pointers[_name]?.Commit ?? 0, served.Files.Version, served.Files.Content, served.Name),
@@ -374,8 +375,9 @@ internal sealed class ApplyHost
         }
     }
 
-    private bool MayServe(ClusterState cluster) =>
-        cluster.HasQuorum || _services.Context.RosterOf(_name).Coordinator is not null;
+    private bool MayServe(ClusterState cluster) => cluster.HasQuorum || HasActiveNode();
+
+    private bool HasActiveNode() => _services.Context.RosterOf(_name).Coordinator is not null;
 
     private static FileResponse WithClockWarning(FileResponse response, DateTimeOffset began)
     {

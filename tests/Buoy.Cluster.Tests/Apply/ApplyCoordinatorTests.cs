@@ -168,6 +168,17 @@ public sealed class ApplyCoordinatorTests
         Assert.Contains(refusal ?? "", ErrorOf(effects));
     }
 
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 3000)]
+    public void Reload_BeforeTheFirstCommit_WaitsForItIfABalancerServes(bool serves, long readsAt)
+    {
+        var facts = Settled with { Commits = [], Verdicts = [], HasActiveNode = serves };
+        bool Reads(ApplyEvent e, long now) => _coordinator.Handle(e, facts, now).OfType<PackFiles>().Any();
+        Assert.Equal(readsAt == 0, Reads(new ApplyRequested(Request, new("lb") { IsReload = true }), 0));
+        Assert.Equal((false, readsAt > 0), (Reads(new ApplyTick(), 2999), Reads(new ApplyTick(), 3000)));
+    }
+
     private static string ErrorOf(List<ApplyEffect> effects) =>
         effects.OfType<FinishRequest>().SingleOrDefault()?.End.Error ?? "";
 

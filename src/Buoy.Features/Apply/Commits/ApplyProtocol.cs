@@ -40,6 +40,9 @@ internal sealed record ApplyFacts(
     /// </summary>
     public bool IsOtherOpen { get; init; }
 
+    /// <summary>Some node's balancer serves.</summary>
+    public bool HasActiveNode { get; init; }
+
     /// <summary>Null if the resource is not started here.</summary>
     public ServedFiles? Served { get; init; }
 

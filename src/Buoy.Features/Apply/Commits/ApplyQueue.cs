@@ -20,6 +20,9 @@ internal sealed class ApplyQueue(uint self)
     /// <summary>A node that cannot install the head must not block the commit that repairs it.</summary>
     private const int MaxLateMs = 10_000;
 
+    /// <summary>The first commit follows a start at once, unless another program has started the balancer.</summary>
+    private const int MaxFirstCommitMs = 3000;
+
     /// <summary>After this time any node merges, because the chosen one may have switched its sharing off.</summary>
     private const int MergeTakeOverMs = 30_000;
 
@@ -69,7 +72,8 @@ internal sealed class ApplyQueue(uint self)
     public void Advance(ApplyFacts facts, long now, List<ApplyEffect> effects)
     {
         bool hasLateNode = facts is { OpenRun: null, Head: not null } && facts.Online.Any(static n => n.Result is null);
-        _lateSince = hasLateNode ? _lateSince ?? now : null;
+        bool lacksFirstCommit = facts is { Head: null, HasActiveNode: true };
+        _lateSince = hasLateNode || lacksFirstCommit ? _lateSince ?? now : null;
         _stalledSince = facts.IsStalled ? _stalledSince ?? now : null;
         _rivalSince = facts.Rival is null ? null : _rivalSince ?? now;
         foreach (var pending in _requests.ToList())
@@ -83,8 +87,9 @@ internal sealed class ApplyQueue(uint self)
             return;
         }
 
-        // A node that has just returned still installs the head, so what it serves is about to change.
-        if (MustWait(facts) || now - _lateSince < MaxLateMs)
+        // A node that has just returned still installs the head, so what it serves is about to change. Before the
+        // first commit nothing counts as an edit, so a reload would load it here and commit nothing.
+        if (MustWait(facts) || now - _lateSince < (lacksFirstCommit ? MaxFirstCommitMs : MaxLateMs))
         {
             return;
         }

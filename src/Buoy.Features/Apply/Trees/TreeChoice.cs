@@ -56,8 +56,17 @@ internal sealed class TreeChoice(Commit head)
             bool IsEdited(string path) => !KeepsFirstFiles && loaded?.Paths.Contains(path) == true
                 && loaded.ChecksumOf(path) != FileList.Checksum(path);
             var shared = builder.Plan(version, FileTree.Empty, OwnFileRules.KeepDeclared).Entries;
-            var overlay = new FileTree(shared.Where(entry => IsEdited(entry.Key)).ToDictionary());
-            return builder.Load(overlay, CheckTerms.Lenient).Tree;
+            var overlay = shared.Where(entry => IsEdited(entry.Key)).ToDictionary();
+            if (loaded is not null && !KeepsFirstFiles)
+            {
+                // So is a new file in a directory that was loaded.
+                var added = loaded.Paths.Where(Directory.Exists).SelectMany(Directory.GetFiles)
+                    .Except([.. loaded.Paths, .. loaded.Live])
+                    .Where(path => !shared.ContainsKey(path) && FilePaths.ChangedAt(path) > LoadedAt(builder));
+                added.ToList().ForEach(path => overlay[path] = new(TreeKind.Absent));
+            }
+
+            return builder.Load(new(overlay), CheckTerms.Lenient).Tree;
         }
         catch (FileChangedException) when (tries > 1)
         {
@@ -69,6 +78,8 @@ internal sealed class TreeChoice(Commit head)
             return null;
         }
     }
+
+    private static long LoadedAt(TreeBuilder builder) => FilePaths.ChangedAt(builder.Setup.LoadedList);
 
     private OwnFileRules Rules(FileTree? basis)
     {
