@@ -58,14 +58,14 @@ SLIPS = {
 }
 
 
-@pytest.mark.parametrize("half", [0, 1])
+@pytest.mark.limit(1500)
 @pytest.mark.parametrize("door", DOORS)
-def test_slips_that_fail_clients_do_not_stay(door, half):
+def test_slips_that_fail_clients_do_not_stay(door):
     shop = Shop()
     shop.start_clients()
     shop.await_shoppers(300)
     stopped, missed = [], []
-    for name, (old, new) in list(SLIPS.items())[half::2]:
+    for name, (old, new) in SLIPS.items():
         assert old in CONFIG
         shop.nodes[0].write(HAPROXY_CFG, CONFIG.replace(old, new))
         assert shop.nodes[0].attempt(f"buoy haproxy -c -f {HAPROXY_CFG}")[0] == 0, name
@@ -82,7 +82,7 @@ def test_slips_that_fail_clients_do_not_stay(door, half):
         shop.restore()
         shop.await_shoppers(40)
     print(f"stopped {len(stopped)}, missed {missed}")
-    assert len(stopped) >= 9 * len(missed) and len(stopped) >= 10
+    assert len(stopped) >= 9 * len(missed) and len(stopped) >= 20
 
 
 def flap(shop, stop):
@@ -92,6 +92,7 @@ def flap(shop, stop):
         shop.trouble.unlink()
 
 
+@pytest.mark.limit(900)
 @pytest.mark.parametrize("beside", ["scanner", "flood", "flapping", "failing", "quiet"])
 def test_valid_commits_stay(beside):
     shop = Shop(background=0.02 if beside == "failing" else 0)
