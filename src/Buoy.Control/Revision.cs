@@ -65,6 +65,11 @@ public sealed record Revision(long Id, DateTimeOffset At, string Node, string Ho
     /// <summary>The apply that loaded it went back by itself.</summary>
     public bool WentBack { get; init; }
 
+    /// <summary>Null unless no node served for a while before it had proved good.</summary>
+    public DateTimeOffset? FirstServed { get; init; }
+
+    public DateTimeOffset ServesSince() => FirstServed ?? At;
+
     /// <summary>For instance "reload on lb1 at 2026-03-02 03:12:40".</summary>
     public string Origin(TimeSpan offset)
     {

@@ -34,6 +34,9 @@ internal sealed class ApplyHost
     private readonly FirstCommit _first;
     private bool _isTickPosted;
 
+    /// <summary>The revision that was current when this node last saw no node serve.</summary>
+    private long? _unserved;
+
     public ApplyHost(ApplyServices services, string name, IAgentExecutor executor)
     {
         _services = services;
@@ -260,6 +263,9 @@ internal sealed class ApplyHost
             case PublishVerdict publish:
                 Publish(publish.Verdict);
                 break;
+            case SecureVerdict secure:
+                _services.Hub.Confirm(() => _services.Journal.AfterSave(() => Post(new VerdictSecured(secure.Id))));
+                break;
             case PublishRefusal { Refusal: var refusal }:
                 _log.Publish(refusal with { Reason = BalancerMessages.WithoutQuotedWords(refusal.Reason) });
                 break;
@@ -350,9 +356,22 @@ internal sealed class ApplyHost
     /// <summary>A commit's probes run only once, so the regular ones and the clients show whether it is good.</summary>
     private void RateRevision(BalancerSetup setup)
     {
-        if (!_services.IsStarted(setup) || _log.Revisions.Current is not { } current)
+        if (_log.Revisions.Current is not { } current)
         {
             return;
+        }
+
+        if (!_services.IsStarted(setup))
+        {
+            _unserved = HasActiveNode() ? _unserved : current.Id;
+            return;
+        }
+
+        // No client and no probe has judged a commit that was made while no node served.
+        if (current is { IsGood: false, FirstServed: null, How: not RevisionCause.Restart } && current.Id == _unserved)
+        {
+            current = current with { FirstServed = DateTimeOffset.UtcNow };
+            _log.Publish(current);
         }
 
         // The current revision may be a later one that has not repaired the failure.
@@ -361,7 +380,8 @@ internal sealed class ApplyHost
             _log.Publish(suspicion.Suspect with { WasSuspect = true }, current with { WasSuspect = true });
         }
 
-        if (Rollout.Served?.Files.Content != current.Content || DateTimeOffset.UtcNow - current.At < ProvingTime)
+        bool isYoung = DateTimeOffset.UtcNow - current.ServesSince() < ProvingTime;
+        if (Rollout.Served?.Files.Content != current.Content || isYoung)
         {
             return;
         }

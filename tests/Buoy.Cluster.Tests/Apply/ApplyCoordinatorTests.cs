@@ -50,11 +50,12 @@ public sealed class ApplyCoordinatorTests
     [InlineData(null, false)]
     [InlineData(RequestOutcome.NoServer, false)]
     [InlineData(RequestOutcome.NoResponse, true)]
+    [InlineData(RequestOutcome.NoResponse, false, OutcomeKind.Refused)]
     public void Commit_ThatClientsTakeBack_GoesForwardOnlyIfThePreviousFilesFailAlike(
-        RequestOutcome? afterwards, bool goesForward)
+        RequestOutcome? afterwards, bool goesForward, OutcomeKind kind = OutcomeKind.Failed)
     {
-        static TrialResult Failing(RequestOutcome cause) =>
-            Passes with { Clients = new(OutcomeKind.Failed, null, 30, 100, 20, 0, new("", "", "web/a", cause, 30)) };
+        TrialResult Failing(RequestOutcome cause) =>
+            Passes with { Clients = new(kind, null, 30, 100, 20, 0, new("", "", "web/a", cause, 30)) };
         var head = Head with
         {
             Revisions = [new(Stamp, default, "n1", RevisionCause.Apply, "new")],
@@ -67,14 +68,15 @@ public sealed class ApplyCoordinatorTests
         var facts = Installed with { Commits = [head] };
         _coordinator.Handle(new ApplyTick(), facts, 0);
         var effects = _coordinator.Handle(new FilesJudged(Stamp, Failing(RequestOutcome.NoResponse)), facts, 10);
-        var back = Assert.IsType<CommitFiles>(Assert.Single(effects)).Commit;
+        var back = Assert.Single(effects.OfType<CommitFiles>()).Commit;
+        int refusals = effects.OfType<PublishRefusal>().Count();
         Assert.Equal("old", back.Version);
 
         facts = facts with { Commits = [back], Online = [new(1, "n1", new(back.Id, true, null))], NextStamp = 400 };
         Assert.IsType<JudgeFiles>(Assert.Single(_coordinator.Handle(new ApplyTick(), facts, 20)));
         effects = _coordinator.Handle(new FilesJudged(back.Id, afterwards is { } c ? Failing(c) : Passes), facts, 30);
         Assert.Equal(goesForward ? ["new"] : [], effects.OfType<CommitFiles>().Select(e => e.Commit.Version));
-        Assert.Equal(!goesForward, effects.OfType<PublishRefusal>().Any());
+        Assert.Equal(goesForward ? 0 : 1, refusals + effects.OfType<PublishRefusal>().Count());
         Assert.All(effects.OfType<PublishVerdict>(), e => Assert.Contains("30 of 100 requests", e.Verdict.Error));
         Assert.All(effects.OfType<CommitFiles>(), e => Assert.Null(e.Commit.Run!.Baseline!.Clients));
     }
@@ -177,6 +179,23 @@ public sealed class ApplyCoordinatorTests
         bool Reads(ApplyEvent e, long now) => _coordinator.Handle(e, facts, now).OfType<PackFiles>().Any();
         Assert.Equal(readsAt == 0, Reads(new ApplyRequested(Request, new("lb") { IsReload = true }), 0));
         Assert.Equal((false, readsAt > 0), (Reads(new ApplyTick(), 2999), Reads(new ApplyTick(), 3000)));
+    }
+
+    [Theory]
+    [InlineData(true, 20)]
+    [InlineData(false, 2010)]
+    public void Command_WithAVerdict_EndsOnlyWhenThatIsSecuredOrLate(bool isSecured, long now)
+    {
+        Begin(Settled, 0);
+        var head = Head with { Id = 300, Run = Head.Run! with { Id = Request } };
+        var judged = Settled with { Commits = [head], Verdicts = [new(head.Id, null, [], ["n1"])] };
+        var effects = _coordinator.Handle(new FilesStaged(Request, [Staged]), judged, 10);
+        Assert.Single(effects.OfType<SecureVerdict>());
+        Assert.Empty(effects.Concat(_coordinator.Handle(new ApplyTick(), judged, 15)).OfType<FinishRequest>());
+
+        effects = _coordinator.Handle(isSecured ? new VerdictSecured(Request) : new ApplyTick(), judged, now);
+        Assert.Null(Assert.IsType<FinishRequest>(Assert.Single(effects)).End.Error);
+        Assert.False(_coordinator.HasRequests);
     }
 
     private static string ErrorOf(List<ApplyEffect> effects) =>

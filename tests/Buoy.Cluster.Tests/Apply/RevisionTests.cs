@@ -96,6 +96,16 @@ public sealed class RevisionTests : IDisposable
         Assert.Equal((suspect, wayBack), (suspicion?.Suspect.Number, suspicion?.WayBack));
     }
 
+    [Theory]
+    [InlineData(5010, 2)]
+    [InlineData(5100, null)]
+    public void Failure_SoonAfterALateFirstStart_NamesTheRevision(int second, int? suspect)
+    {
+        var list = new RevisionList([Load(0, "a"), Load(1000, "b")]);
+        list = list.With(list.Current! with { FirstServed = Start.AddSeconds(5000) });
+        Assert.Equal(suspect, list.Suspect([Start.AddSeconds(second)])?.Suspect.Number);
+    }
+
     [Fact]
     public void Failure_AfterTheWayBack_AdvisesNoFurtherOne() =>
         Assert.Null(

@@ -64,6 +64,9 @@ internal sealed class ApplyInvariants(ApplyWorld world)
             case PrintOutput print:
                 _commands[print.Id].Text += print.Output.Text;
                 break;
+            case SecureVerdict secure:
+                _commands[secure.Id].Judged = node.Facts();
+                break;
             case FinishRequest finish:
                 CheckResult(node, finish);
                 break;
@@ -123,7 +126,7 @@ internal sealed class ApplyInvariants(ApplyWorld world)
     {
         var command = _commands[finish.Id];
         command.HasEnded = true;
-        var head = node.Log.Head;
+        var head = command.Judged?.Head;
         string error = finish.End.Error ?? "";
         Count("waited", command.Text.Contains("this one waits"));
         Count("shared a result", command.Text.Contains("This is its result"));
@@ -138,7 +141,7 @@ internal sealed class ApplyInvariants(ApplyWorld world)
         if (error.Contains("all nodes are back"))
         {
             Check(head?.Run?.Failure is not null, "A2: it says that it went back, and did not");
-            CheckInstalled(node.Facts().Verdict!.Nodes, head!.Version);
+            CheckInstalled(command.Judged!.Verdict!.Nodes, head!.Version);
         }
 
         if (finish.End.Error is not null || finish.End.IsIdle || command.Text.Contains("Nothing differs"))
@@ -186,6 +189,9 @@ internal sealed class ApplyInvariants(ApplyWorld world)
     {
         /// <summary>The edits that it has read from the disk.</summary>
         public List<string> Contents { get; set; } = [];
+
+        /// <summary>What its node knew at the verdict. The next commit may begin before the command has ended.</summary>
+        public ApplyFacts? Judged { get; set; }
 
         public string Text { get; set; } = "";
 

@@ -15,6 +15,8 @@ namespace Buoy.Simulation.Applies;
 /// </summary>
 internal sealed class ApplyNode(ApplyWorld world, uint id)
 {
+    private const int SaveMs = 10;
+
     private static readonly ClientJump FailingClients =
         new(OutcomeKind.Failed, null, 30, 100, 20, 0, new("", "web", "web/a", RequestOutcome.NoResponse, 30));
 
@@ -64,7 +66,7 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
         Hub.Received += (_, entry) =>
         {
             // The journal is written whole, and its last entries before a power cut may not have reached the disk.
-            After(10, () => _stored.Add(entry));
+            After(SaveMs, () => _stored.Add(entry));
             After(0, Tick);
         };
         Poll();
@@ -260,6 +262,9 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
                 break;
             case PublishVerdict publish:
                 Log.Publish(publish.Verdict);
+                break;
+            case SecureVerdict secure:
+                Hub.Confirm(() => After(SaveMs, () => Handle(new VerdictSecured(secure.Id))));
                 break;
             case PublishRefusal publish:
                 Log.Publish(publish.Refusal);

@@ -8,23 +8,26 @@ namespace Buoy.Features.Apply.Commits;
 /// </summary>
 internal sealed class ApplyCoordinator(uint self)
 {
-    private readonly ApplyQueue _queue = new(self);
+    private readonly HeldResults _results = new();
     private readonly ApplyJudge _judge = new(self);
 
-    public bool HasRequests => _queue.Count > 0;
+    public bool HasRequests => Queue.Count > 0 || _results.Count > 0;
+
+    private ApplyQueue Queue => field ??= new(self, _results);
 
     /// <summary>After effects that change the journal, the host must send an <see cref="ApplyTick"/>.</summary>
     public List<ApplyEffect> Handle(ApplyEvent e, ApplyFacts facts, long now)
     {
         List<ApplyEffect> effects = [];
+        _results.Handle(e, now, effects);
         _judge.Handle(e, facts, now, effects);
 
         // The queue must not act on facts that the judge has just outdated.
         bool isOutdated = effects.Exists(static effect => effect is CommitFiles or PublishVerdict);
-        _queue.Receive(e, facts, effects);
+        Queue.Receive(e, facts, effects);
         if (!isOutdated && !facts.IsCatchingUp)
         {
-            _queue.Advance(facts, now, effects);
+            Queue.Advance(facts, now, effects);
         }
 
         return effects;

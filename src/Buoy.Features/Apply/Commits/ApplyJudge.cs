@@ -1,4 +1,5 @@
 using Buoy.Control;
+using Buoy.Metrics.Traffic;
 
 namespace Buoy.Features.Apply.Commits;
 
@@ -10,7 +11,8 @@ namespace Buoy.Features.Apply.Commits;
 /// 4. If a probe passed before and fails now, the apply goes back, unless it was forced. So it does if a guarded
 ///    backend loses its last server, or if real clients fare worse. All count only in a partition that may serve.
 /// 5. The way back is an apply too. Its verdict says whether it has worked. If real clients were the reason and fail
-///    with the previous files as well, the new ones were not the cause, and are committed again.
+///    with the previous files as well, the new ones were not the cause, and are committed again. That does not hold
+///    for refusals: a client whose session the commit has ended is still refused after the way back.
 /// 6. An active node that learns of an apply only after its verdict has the probes judge it again, because they have
 ///    not seen this node with these files.
 /// </summary>
@@ -190,7 +192,7 @@ internal sealed class ApplyJudge(uint self)
             var reasons = new ApplyFailure([clients.Describe()], [], results.Warnings)
             {
                 Clients = clients,
-                Forward = new NextCommit(facts, self).WayForward(),
+                Forward = clients.Kind == OutcomeKind.Refused ? null : new NextCommit(facts, self).WayForward(),
             };
             return GoBack(run, facts, reasons);
         }

@@ -179,6 +179,9 @@ internal sealed record BaselineMeasured(long Token, TrialBaseline? Baseline) : A
 /// <param name="Result">Null if the trial itself has failed.</param>
 internal sealed record FilesJudged(long Stamp, TrialResult? Result) : ApplyEvent;
 
+/// <param name="Id">That of the <see cref="SecureVerdict"/>.</param>
+internal sealed record VerdictSecured(long Id) : ApplyEvent;
+
 internal abstract record ApplyEffect;
 
 /// <summary>Reads this node's disk.</summary>
@@ -199,6 +202,10 @@ internal sealed record JudgeFiles(long Stamp, TrialBaseline Baseline) : ApplyEff
 internal sealed record CommitFiles(Commit Commit) : ApplyEffect;
 
 internal sealed record PublishVerdict(ApplyVerdict Verdict) : ApplyEffect;
+
+/// <summary>Waits until the other nodes and this node's disk have the journal.</summary>
+/// <param name="Id">That of the request.</param>
+internal sealed record SecureVerdict(long Id) : ApplyEffect;
 
 internal sealed record PublishRefusal(Refusal Refusal) : ApplyEffect;
 

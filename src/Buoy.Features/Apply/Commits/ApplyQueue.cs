@@ -12,7 +12,7 @@ namespace Buoy.Features.Apply.Commits;
 /// 5. If another commit comes first, or replaces this one, it goes back to step 2.
 /// A merge is such a request too. If its files fail, one side is kept.
 /// </summary>
-internal sealed class ApplyQueue(uint self)
+internal sealed class ApplyQueue(uint self, HeldResults results)
 {
     /// <summary>A quorum that is lost for a moment does not end the wait for a verdict.</summary>
     public const int MaxStalledMs = 10_000;
@@ -241,7 +241,8 @@ internal sealed class ApplyQueue(uint self)
             Print(pending, ApplyTexts.Loaded(pending.Request.Resource!, run.IsIdle, verdict.Nodes, offline), effects);
         }
 
-        Finish(pending, new(verdict.Error) { HasDownBackend = verdict.HasDownBackend }, effects);
+        _requests.Remove(pending);
+        results.Hold(pending.Id, new(verdict.Error) { HasDownBackend = verdict.HasDownBackend }, now, effects);
     }
 
     /// <summary>Step 4. It goes on until the request waits for something, or has ended.</summary>

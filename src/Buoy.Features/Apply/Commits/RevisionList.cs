@@ -68,7 +68,7 @@ internal sealed class RevisionList
         foreach (var onset in onsets.Order())
         {
             int index = _all.FindLastIndex(revision => revision.At - RecordingLag <= onset && !IsRollback(revision));
-            if (index <= 0 || _all[index].WentBack || onset - _all[index].At > BlameWindow)
+            if (index <= 0 || _all[index].WentBack || onset - _all[index].ServesSince() > BlameWindow)
             {
                 continue;
             }
@@ -115,6 +115,7 @@ internal sealed class RevisionList
                     Version = before.Version ?? revision.Version,
                     IsCommitted = before.IsCommitted || revision.IsCommitted,
                     Probes = revision.Probes > before.Probes ? revision.Probes : before.Probes,
+                    FirstServed = before.FirstServed ?? revision.FirstServed,
                     IsGood = before.IsGood || revision.IsGood,
                     WasSuspect = before.WasSuspect || revision.WasSuspect,
                     WentBack = before.WentBack || revision.WentBack,

@@ -22,6 +22,8 @@ internal sealed class ClusterJournal
     private readonly ReplicaHub _hub;
     private readonly Journal _journal;
     private readonly Func<DateTimeOffset> _now;
+    private readonly List<Action> _awaitingSave = [];
+    private int _saves;
 
     /// <summary>Entries are read several times a second, and rarely change.</summary>
     private readonly Dictionary<string, (long Stamp, object? Value)> _parsed = [];
@@ -56,8 +58,12 @@ internal sealed class ClusterJournal
             // The entries of one commit follow each other closely, and share a write.
             if (IsStored(frame) && Interlocked.Exchange(ref unsaved, [.. _journal.Entries.Where(IsStored)]) is null)
             {
-                worker.Run(() => Save(path, Interlocked.Exchange(ref unsaved, null)!), static _ => { },
-                    error => warn($"cannot write {path}: {error}"));
+                _saves++;
+                worker.Run(() => Save(path, Interlocked.Exchange(ref unsaved, null)!), _ => EndSave(), error =>
+                {
+                    warn($"cannot write {path}: {error}");
+                    EndSave();
+                });
             }
         };
     }
@@ -98,6 +104,30 @@ internal sealed class ClusterJournal
         var entry = new Frame(FrameKind.Entry, Journal.KeyOf(key), NextStamp(), body);
         _hub.Publish(entry);
         return entry.Stamp;
+    }
+
+    /// <summary>Calls back when no write of the file is under way, also if the last one has failed.</summary>
+    public void AfterSave(Action done)
+    {
+        if (_saves == 0)
+        {
+            done();
+            return;
+        }
+
+        _awaitingSave.Add(done);
+    }
+
+    private void EndSave()
+    {
+        if (--_saves > 0)
+        {
+            return;
+        }
+
+        var awaiting = _awaitingSave.ToList();
+        _awaitingSave.Clear();
+        awaiting.ForEach(static done => done());
     }
 
     private T? Parse<T>(Frame entry, JsonTypeInfo<T> type)
