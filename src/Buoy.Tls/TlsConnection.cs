@@ -16,6 +16,9 @@ public sealed unsafe class TlsConnection : IDisposable
     private nint _ssl;
     private PostHandshakeBudget _late;
 
+    /// <summary>It holds a reference, so that no other certificate can get the same address.</summary>
+    private (nint Certificate, CertificateInfo? Facts) _peer;
+
     private TlsConnection(nint ssl, TlsShard shard, bool isClient)
     {
         _shard = shard;
@@ -39,6 +42,26 @@ public sealed unsafe class TlsConnection : IDisposable
         AuthorityDepth = 0;
         _ = BIO_up_ref(_shard.Bio);
         OpenSsl.SSL_set_bio(ssl, _shard.Bio, _shard.Bio);
+    }
+
+    /// <summary>Rules may read several fields in each request, and parsing the certificate is slow.</summary>
+    internal CertificateInfo? FactsOfPeer(nint certificate)
+    {
+        if (_peer.Certificate != certificate)
+        {
+            ForgetPeer();
+            var facts = TlsCertificate.FactsOf(certificate);
+            _ = X509_up_ref(certificate);
+            _peer = (certificate, facts);
+        }
+
+        return _peer.Facts;
+    }
+
+    private void ForgetPeer()
+    {
+        OpenSsl.X509_free(_peer.Certificate);
+        _peer = default;
     }
 
     /// <summary>Changes when the object is reused. Whoever keeps it beyond its close must compare this.</summary>
@@ -282,6 +305,7 @@ public sealed unsafe class TlsConnection : IDisposable
         {
             OpenSsl.SSL_free(_ssl);
             OpenSsl.X509_free(RefusedCertificate);
+            ForgetPeer();
             RefusedCertificate = 0;
             _ssl = 0;
             Hello = null;

@@ -7,8 +7,8 @@ using static Buoy.Linux.Crypto.OpenSslRecords;
 namespace Buoy.Tls;
 
 /// <summary>
-/// The properties of a TLS connection that rules and logs use. Each is computed on demand, and nothing is stored in the
-/// connection.
+/// The properties of a TLS connection that rules and logs use. Each is computed on demand, and only the peer's
+/// certificate is kept for the next time.
 /// </summary>
 public static unsafe class TlsConnectionInfo
 {
@@ -109,7 +109,7 @@ public static unsafe class TlsConnectionInfo
             {
                 nint certificate = SSL_get1_peer_certificate(tls.Pointer);
                 nint shown = certificate != 0 ? certificate : tls.RefusedCertificate;
-                var facts = shown == 0 ? null : TlsCertificate.FactsOf(shown);
+                var facts = shown == 0 ? null : tls.FactsOfPeer(shown);
                 OpenSsl.X509_free(certificate);
                 return facts;
             }
