@@ -160,7 +160,7 @@ internal sealed partial class SimulatedBalancer : IDataPlane
     {
     }
 
-    void IDataPlane.ServersChanged()
+    void IDataPlane.ServersChanged(int[] backends)
     {
     }
 

@@ -118,7 +118,7 @@ public sealed partial class ControlPlane
         _servers.Remove(s);
         s.Backend.Servers = s.Backend.Servers.FindAll(other => other != s);
         s.Backend.Config.Servers.Remove(s.Config);
-        _changed = true;
+        _changedBackends.Add(s.Backend.Config.Index);
         Flush();
         Release(s.Config.Index);
     }

@@ -39,11 +39,11 @@ public sealed partial class ControlPlane : IDisposable
     private readonly List<ServerRuntime> _servers = [];
     private readonly List<ServerRuntime> _byIndex = [];
     private readonly List<ProxyRuntime> _proxies = [];
+    private readonly HashSet<int> _changedBackends = [];
     private readonly Cli.CliServer _cli;
     private IDataPlane? _dataPlane;
     private EventLoop.LoopTimer? _afterReplies;
     private bool _stopping;
-    private bool _changed;
     private bool _started;
     private List<string> _startWarnings = [];
 
@@ -115,7 +115,8 @@ public sealed partial class ControlPlane : IDisposable
         Acme = new Balancer.Acme.AcmeService(_loop, state, _client);
         Statuses = new Outbound.OcspUpdater(state.Config, _client, text => _logs.Message(-1, level: 5, text));
         _operations = new ServerOperations(
-            state, _servers, ReportServer, i => _dataPlane?.ShutdownSessions(i, asked: false), () => _changed = true);
+            state, _servers, ReportServer, i => _dataPlane?.ShutdownSessions(i, asked: false),
+            backend => _changedBackends.Add(backend));
         _checker = new HealthChecker(_loop, state, (s, report, duration) =>
         {
             _operations.OnCheck(s, report.Status, report.Code, report.Info, duration, EventLoop.Now);
@@ -403,10 +404,11 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>Notifies the shards if a server has changed since the last call.</summary>
     internal void Flush()
     {
-        if (_changed)
+        if (_changedBackends.Count > 0)
         {
-            _changed = false;
-            _dataPlane?.ServersChanged();
+            int[] backends = [.. _changedBackends];
+            _changedBackends.Clear();
+            _dataPlane?.ServersChanged(backends);
             Extensions.ForEach(static e => e.OnServersChanged());
         }
     }

@@ -16,12 +16,13 @@ public sealed class FrequencyCounter
     public long Max { get; private set; }
 
     /// <summary>Samples the total. Call it once a second, with the time in milliseconds.</summary>
-    public void Tick(long total, long now)
+    /// <param name="quietUntil">Ticks up to this time were left out, because the total had not grown.</param>
+    public void Tick(long total, long now, long quietUntil = 0)
     {
         using var locked = _gate.EnterScope();
         if (_begun)
         {
-            long seconds = Math.Max(1, (now - _tick + 500) / 1000);
+            long seconds = Math.Max(1, (now - Math.Max(_tick, quietUntil) + 500) / 1000);
             _previous = Math.Max(0, total - _atTick) / seconds;
             Max = Math.Max(Max, _previous);
         }

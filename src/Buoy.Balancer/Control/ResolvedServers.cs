@@ -1,3 +1,5 @@
+using System.Net;
+using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Resolvers;
@@ -16,6 +18,11 @@ internal sealed class ResolvedServers(
 
     /// <summary>The servers without an SRV record, by SRV name and backend.</summary>
     private readonly Dictionary<Resolution, Dictionary<ProxyRuntime, List<ServerRuntime>>> _free = [];
+
+    /// <summary>The scratch space of <see cref="IsSettled"/>.</summary>
+    private readonly HashSet<IPAddress> _answers = [];
+    private readonly HashSet<(ProxyRuntime, int Port, IPAddress)> _held = [];
+    private readonly Dictionary<(ProxyRuntime, int Port), int> _heldCounts = [];
 
     public void Begin(List<ServerRuntime> servers, long now)
     {
@@ -73,7 +80,12 @@ internal sealed class ResolvedServers(
             Assign(r, now);
         }
 
-        foreach (var s in _users.GetValueOrDefault(r) ?? [])
+        if (!_users.TryGetValue(r, out var users) || (r.Status == ResolutionStatus.Valid && IsSettled(users, r)))
+        {
+            return;
+        }
+
+        foreach (var s in users)
         {
             if (r.Status == ResolutionStatus.Valid)
             {
@@ -85,6 +97,47 @@ internal sealed class ResolvedServers(
             }
         }
     }
+
+    /// <summary>
+    /// Whether <see cref="Choose"/> would change no server, as after most answers. It would take long to find that out
+    /// for a large template.
+    /// </summary>
+    private bool IsSettled(List<ServerRuntime> users, Resolution r)
+    {
+        _answers.Clear();
+        _answers.UnionWith(r.Addresses);
+        _held.Clear();
+        _heldCounts.Clear();
+        foreach (var s in users)
+        {
+            if (s.Address is not { } address)
+            {
+                continue;
+            }
+
+            bool isFirst = _held.Add((s.Backend, s.Port, address));
+            if (LacksAddress(s) || !_answers.Contains(address) || !(isFirst || s.Config.ResolveDuplicates))
+            {
+                return false;
+            }
+
+            CollectionsMarshal.GetValueRefOrAddDefault(_heldCounts, (s.Backend, s.Port), out _) += isFirst ? 1 : 0;
+        }
+
+        foreach (var s in users)
+        {
+            bool findsNone = LacksAddress(s) && !s.Config.ResolveDuplicates
+                && _heldCounts.GetValueOrDefault((s.Backend, s.Port)) == _answers.Count;
+            if (s.Address is null && !findsNone)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static bool LacksAddress(ServerRuntime s) => (s.Health.Admin & AdminFlags.ResolutionMaintenance) != 0;
 
     private void Leave(ServerRuntime s)
     {
@@ -149,9 +202,10 @@ internal sealed class ResolvedServers(
                 free.Add(gone);
             }
 
+            var holders = users.ToLookup(static s => s.ServiceNumber);
             foreach (var (service, number) in r.Services.Where(s => s.Service.Weight != Resolution.Unconfirmed))
             {
-                if (users.Find(s => s.ServiceNumber == number) is { } known)
+                if (holders[number].FirstOrDefault() is { } known)
                 {
                     Weigh(known, service, now);
                     Settle(known, service, r, now);
@@ -235,7 +289,7 @@ internal sealed class ResolvedServers(
     private void Choose(ServerRuntime s, Resolution r, long now)
     {
         var addresses = r.Addresses.OrderBy(a => s.Config.ResolveNets.Any(n => n.Contains(a)) ? 0 : 1).ToList();
-        HashSet<System.Net.IPAddress> taken = [];
+        HashSet<IPAddress> taken = [];
         if (!s.Config.ResolveDuplicates)
         {
             taken = _users[r]

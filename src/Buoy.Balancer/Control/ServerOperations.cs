@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Control;
 /// </summary>
 public sealed partial class ServerOperations(
     BalancerState state, IReadOnlyList<ServerRuntime> servers, Action<ServerNotice> log,
-        Action<int> shutdownSessions, Action changed)
+        Action<int> shutdownSessions, Action<int> changed)
 {
     private const int Emergency = 0, Alert = 1, Notice = 5, Info = 6;
 
@@ -40,15 +40,13 @@ public sealed partial class ServerOperations(
         foreach (var s in servers)
         {
             BeginTracking(s, now);
-            Publish(s, now, quiet: true);
+            Publish(s, now);
         }
 
         foreach (var p in servers.Select(s => s.Backend).Distinct())
         {
             p.HadServer = p.Active + p.Backups > 0;
         }
-
-        changed();
     }
 
     /// <summary>Called when a health check has finished.</summary>
@@ -207,7 +205,7 @@ public sealed partial class ServerOperations(
     /// <summary>
     /// Copies a server's state, weight, address, port and connection limit into the slot that the shards read.
     /// </summary>
-    public void Publish(ServerRuntime s, long now, bool quiet = false)
+    public void Publish(ServerRuntime s, long now)
     {
         ref var slot = ref state.Servers[s.Config.Index];
         int weight = s.EffectiveWeight(now);
@@ -235,10 +233,7 @@ public sealed partial class ServerOperations(
         }
 
         Volatile.Write(ref slot.Eligible, s.Health.Usable && (unix || s.Address is not null) ? 1 : 0);
-        if (!quiet)
-        {
-            changed();
-        }
+        changed(s.Backend.Config.Index);
     }
 
     /// <summary>

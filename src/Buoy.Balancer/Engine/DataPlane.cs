@@ -190,7 +190,7 @@ public sealed class DataPlane : IDataPlane
     public void Start()
     {
         _started = true;
-        _plane.Pickers.Refresh();
+        _plane.Pickers.Refresh([.. Enumerable.Range(0, _state.Config.Proxies.Count)]);
         foreach (var shard in _shards)
         {
             shard.Start();
@@ -200,10 +200,10 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public void ServersChanged()
+    public void ServersChanged(int[] backends)
     {
-        _plane.Pickers.Refresh();
-        PostAll(new Command(CommandKind.ServersChanged));
+        _plane.Pickers.Refresh(backends);
+        PostAll(new Command(CommandKind.ServersChanged, Payload: backends));
     }
 
     /// <inheritdoc/>
@@ -219,7 +219,7 @@ public sealed class DataPlane : IDataPlane
 
         // The shards must first learn that the server is down, or its freed connection slots would go to queued
         // streams.
-        ServersChanged();
+        ServersChanged([backend]);
         PostAll(new Command(CommandKind.ShutdownSessions, server, Flag: asked));
         Ping(() =>
         {

@@ -10,6 +10,7 @@ using Buoy.Balancer.Engine.Splicing;
 using Buoy.Balancer.Engine.Streams;
 using Buoy.Balancer.Engine.Trials;
 using Buoy.Balancer.Engine.Udp;
+using Buoy.Balancer.State;
 using Buoy.Linux.Processes;
 using static Buoy.Linux.DataSyscalls;
 
@@ -215,7 +216,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var mailbox = _shard.Clients.Take(LinkKind.Mailbox);
         mailbox->Fd = _mail.Descriptor;
         Require(_wire.WatchReadable(mailbox));
-        OnServersChanged();
+        OnServersChanged(AllProxies);
         Require(_acceptor.Watch());
         _udp = _shard.Plane.Udp.Start(_sides);
         foreach (var extension in _config.Extensions)
@@ -515,8 +516,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
             switch (m.Kind)
             {
                 case CommandKind.ServersChanged:
-                    OnServersChanged();
-                    _flow.ServeAllQueues();
+                    OnServersChanged((int[])m.Payload!);
+                    _flow.ServeQueues((int[])m.Payload!);
                     break;
                 case CommandKind.ShutdownSessions:
                     _flow.KillAll(m.A, m.Flag ? 'K' : 'D');
@@ -542,7 +543,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.Resume:
                     _acceptor.Resume();
-                    _flow.ServeAllQueues();
+                    _flow.ServeQueues(AllProxies);
                     break;
                 case CommandKind.Admit:
                     _acceptor.Resume();
@@ -567,7 +568,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     _shard.Plane.CountEnding(m.A, m.Flag ? -1 : 0);
                     break;
                 case CommandKind.Reply:
-                    _flow.OnLocalReply(m.A, m.B, (byte[])m.Payload!, m.Flag);
+                    _flow.OnLocalReply(m.A, m.B, (LocalReply)m.Payload!);
                     break;
                 case CommandKind.Sessions:
                     _sessions.AddTo(((SessionQuery)m.Payload!).Found);
@@ -641,10 +642,13 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
     }
 
-    private void OnServersChanged()
+    private int[] AllProxies => [.. Enumerable.Range(0, _config.Proxies.Count)];
+
+    private void OnServersChanged(int[] backends)
     {
-        foreach (var backend in _config.Proxies)
+        foreach (int index in backends)
         {
+            var backend = _config.Proxies[index];
             if (_listed[backend.Index] != backend.Servers.Version)
             {
                 _listed[backend.Index] = backend.Servers.Version;

@@ -223,7 +223,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         Section backends = new(Backends, ProxyStates, query);
         Section servers = new(Servers, ServerStates, query);
         var counts = new Dictionary<string, int>();
-        foreach (var r in plane.Statistics.Rows(now, details: false, areKept: false))
+        foreach (var r in plane.Statistics.Rows(now, details: false))
         {
             var (section, scope) = r.Type switch
             {

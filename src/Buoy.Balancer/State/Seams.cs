@@ -162,7 +162,8 @@ public interface IDataPlane : IDisposable
     void Start();
 
     /// <summary>Makes every shard read <see cref="BalancerState.Servers"/> again, because slots have changed.</summary>
-    void ServersChanged();
+    /// <param name="backends">The indexes of the proxies whose servers have changed.</param>
+    void ServersChanged(int[] backends);
 
     /// <summary>Called for a server that was added at run time, before its slot is published.</summary>
     void ServerAdded(ServerConfig server)
@@ -250,6 +251,12 @@ public sealed record LocalRequest(
     public bool IsHttp10 { get; init; }
 }
 
+/// <summary>A response to a <see cref="LocalRequest"/>, or a part of it. The first part has all headers.</summary>
+/// <param name="Bytes">They are valid until <paramref name="AskForMore"/> is called.</param>
+/// <param name="Close">The connection is to be closed after the response.</param>
+/// <param name="AskForMore">Null in the last part. Any thread may call it, once, and the next part then follows.</param>
+public sealed record LocalReply(ReadOnlyMemory<byte> Bytes, bool Close, Action? AskForMore = null);
+
 /// <summary>
 /// Answers requests that do not go to a server, such as those for the stats page. The shards match the requests, and
 /// the control thread responds to them.
@@ -263,10 +270,10 @@ public interface ILocalService
     bool Matches(int proxy, ReadOnlySpan<byte> target);
 
     /// <summary>
-    /// Answers from any thread through <paramref name="reply"/>: a complete HTTP/1.1 response with Content-Length, and
-    /// whether the connection is to be closed after it.
+    /// Answers from any thread through <paramref name="reply"/>, with an HTTP/1.1 response. It runs on a shard, and
+    /// must leave the work to another thread.
     /// </summary>
-    void Respond(LocalRequest request, Action<byte[], bool> reply);
+    void Respond(LocalRequest request, Action<LocalReply> reply);
 
     /// <summary>
     /// Responds to a request for the Prometheus exporter. Each part of the response is valid until the next is read.

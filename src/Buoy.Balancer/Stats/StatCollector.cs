@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
@@ -8,66 +7,45 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>One row of the statistics. A column that does not apply to the row's object is null.</summary>
-public sealed class StatRow(StatObject type, ProxyConfig proxy, int id, string?[]? cells = null)
-{
-    private readonly string?[] _values = cells ?? new string?[StatFields.All.Count];
-
-    /// <summary>Whether the row describes a frontend, backend, server or listener.</summary>
-    public StatObject Type => type;
-
-    public ProxyConfig Proxy => proxy;
-
-    /// <summary>The ID of the server or listener, or 0 in other rows.</summary>
-    public int Id => id;
-
-    /// <summary>A column by position.</summary>
-    public string? this[int position] => _values[position];
-
-    /// <summary>A column by name.</summary>
-    public string? this[string name]
-    {
-        get => _values[StatFields.Position[name]];
-        set => _values[StatFields.Position[name]] = value;
-    }
-
-    /// <summary>Sets a number.</summary>
-    public void Set(string name, long value) => this[name] = value.ToString(CultureInfo.InvariantCulture);
-
-    /// <summary>Sets the modules' columns to 0.</summary>
-    public void ZeroModules() => _values.AsSpan(StatFields.FirstOfModules).Fill("0");
-
-    /// <summary>A server with health checks.</summary>
-    public bool Checked { get; init; }
-}
-
 /// <summary>Makes the rows of the statistics out of the counters and the servers' state.</summary>
 public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntime> proxies)
 {
+    /// <summary>One tick counts a server's last sessions, and the next one brings its rate to 0.</summary>
+    private const int TicksToRest = 2;
+
+    private readonly (long Total, int Servers, long QuietTicks)[] _activity =
+        new (long, int, long)[state.Config.Proxies.Count];
+
     /// <summary>The default <c>fullconn</c> of each proxy. It is computed on first use.</summary>
     private int[]? _fullConn;
 
-    /// <summary>All rows, in HAProxy's order: frontend, servers, backend of each proxy.</summary>
+    /// <summary>The time of the last <see cref="Tick"/>.</summary>
+    private long _tickedAt;
+
+    /// <summary>
+    /// All rows, in HAProxy's order: frontend, servers, backend of each proxy. A row is valid only until the next one
+    /// is read.
+    /// </summary>
     /// <param name="now">The current time in ms.</param>
     /// <param name="details">Includes addresses, cookies and algorithms, for operators and <c>show-legends</c>.</param>
     /// <param name="only">The one proxy to report, or null for all.</param>
-    /// <param name="areKept">If false, a row is valid only until the next one is read, which saves memory.</param>
+    /// <param name="row">The object that is filled, if the caller has one to spare.</param>
     public IEnumerable<StatRow> Rows(
-        long now, bool details, ProxyRuntime? only = null, bool areKept = true, bool withServers = true)
+        long now, bool details, ProxyRuntime? only = null, bool withServers = true, StatRow? row = null)
     {
-        string?[]? cells = areKept ? null : new string?[StatFields.All.Count];
+        row ??= new();
         foreach (var p in (only is null ? proxies : [only]).Where(p => !p.Config.Disabled))
         {
             if (p.Config.HasFrontend)
             {
-                yield return Frontend(p, now);
+                yield return Frontend(row, p, now);
             }
 
             if (p.Config.SocketStats)
             {
                 foreach (var bind in p.Config.Binds)
                 {
-                    yield return Listener(p, bind, details);
+                    yield return Listener(row, p, bind, details);
                 }
             }
 
@@ -75,26 +53,28 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             {
                 foreach (var s in p.Servers)
                 {
-                    yield return Server(s, now, details, cells);
+                    // A listing's reader may be slow, so the server may have changed since the first row.
+                    yield return Server(row, s, Math.Max(now, s.Health.LastChange), details);
                 }
             }
 
             if (p.Config.HasBackend)
             {
-                yield return Backend(p, now, details, cells);
+                yield return Backend(row, p, Math.Max(now, p.LastChange), details);
             }
         }
     }
 
-    public StatRow Row(ServerRuntime server, long now) => Server(server, now, details: false);
+    public StatRow Row(ServerRuntime server, long now) => Server(new(), server, now, details: false);
 
     /// <summary>One row with its details, or null. Unlike the other methods, any thread may call it.</summary>
     public StatRow? Row(ProxyRuntime p, StatObject type, int id, long now) => type switch
     {
-        StatObject.Frontend => Frontend(p, now),
-        StatObject.Backend => Backend(p, now, details: true),
-        StatObject.Server => p.Servers.Find(s => s.Config.Id == id) is { } server ? Server(server, now, true) : null,
-        _ => p.Config.SocketStats ? Listener(p, p.Config.Binds.First(b => b.Id == id), details: true) : null,
+        StatObject.Frontend => Frontend(new(), p, now),
+        StatObject.Backend => Backend(new(), p, now, details: true),
+        StatObject.Server =>
+            p.Servers.Find(s => s.Config.Id == id) is { } server ? Server(new(), server, now, details: true) : null,
+        _ => p.Config.SocketStats ? Listener(new(), p, p.Config.Binds.First(b => b.Id == id), details: true) : null,
     };
 
     /// <summary>Records the peak numbers of sessions and updates the rates. Called once a second.</summary>
@@ -110,20 +90,39 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             p.ConnectionRate.Tick(c.Sum(fe, Counter.ConnectionsTotal), now);
             p.RequestRate.Tick(c.Sum(fe, Counter.Requests), now);
             p.BackendRate.Tick(c.Sum(be, Counter.SessionsTotal), now);
+            if (HasLongBeenQuiet(p))
+            {
+                continue;
+            }
+
             foreach (var s in p.Servers)
             {
                 s.SessionsMax = Largest(s.SessionsMax, c.Server(s.Config.Index));
-                s.Rate.Tick(c.Sum(c.Server(s.Config.Index), Counter.SessionsTotal), now);
+                s.Rate.Tick(c.Sum(c.Server(s.Config.Index), Counter.SessionsTotal), now, quietUntil: _tickedAt);
             }
         }
+
+        _tickedAt = now;
     }
 
-    private StatRow Frontend(ProxyRuntime p, long now)
+    /// <summary>Such a backend's servers have the rate 0 already, so a tick would change nothing.</summary>
+    private bool HasLongBeenQuiet(ProxyRuntime p)
+    {
+        int entity = state.Counters.Backend(p.Config.Index);
+        ref var seen = ref _activity[p.Config.Index];
+        long total = state.Counters.Sum(entity, Counter.SessionsTotal);
+        bool isQuiet = total == seen.Total && p.Config.Servers.Version == seen.Servers
+            && state.Counters.Sum(entity, Counter.SessionsCurrent) == 0;
+        seen = (total, p.Config.Servers.Version, isQuiet ? seen.QuietTicks + 1 : 0);
+        return seen.QuietTicks > TicksToRest;
+    }
+
+    private StatRow Frontend(StatRow r, ProxyRuntime p, long now)
     {
         var c = state.Counters;
         int e = c.Frontend(p.Config.Index);
         bool http = p.Config.Mode == ProxyMode.Http;
-        var r = Begin(StatObject.Frontend, p.Config, "FRONTEND", 0);
+        Begin(r, StatObject.Frontend, p.Config, "FRONTEND", 0);
         p.FrontendSessionsMax = Largest(p.FrontendSessionsMax, e);
         r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
         r.Set("smax", p.FrontendSessionsMax);
@@ -178,12 +177,11 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return r;
     }
 
-    private StatRow Listener(ProxyRuntime p, BindConfig bind, bool details)
+    private StatRow Listener(StatRow r, ProxyRuntime p, BindConfig bind, bool details)
     {
         var c = state.Counters;
         int e = c.Bind(bind.Index);
-        var r = Begin(
-            StatObject.Listener, p.Config, bind.Name ?? FormattableString.Invariant($"sock-{bind.Id}"), bind.Id);
+        Begin(r, StatObject.Listener, p.Config, bind.Name ?? FormattableString.Invariant($"sock-{bind.Id}"), bind.Id);
         r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
         r.Set("smax", c.Max(e, Counter.SessionsMax));
         r.Set("slim", bind.MaxConn ?? 0);
@@ -290,12 +288,12 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("comp_rsp", state.Counters.Sum(entity, Counter.CompressedResponses));
     }
 
-    private StatRow Server(ServerRuntime s, long now, bool details, string?[]? cells = null)
+    private StatRow Server(StatRow r, ServerRuntime s, long now, bool details)
     {
         var c = state.Counters;
         int e = c.Server(s.Config.Index);
         var h = s.Health;
-        var r = Begin(StatObject.Server, s.Backend.Config, s.Config.Name, s.Config.Id, s.Config.Check, cells);
+        Begin(r, StatObject.Server, s.Backend.Config, s.Config.Name, s.Config.Id, s.Config.Check);
         s.SessionsMax = Largest(s.SessionsMax, e);
         Queues(r, e);
         r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
@@ -314,7 +312,11 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Traffic(r, e, requests: false);
         Errors(r, e);
         r["status"] = Status(s);
-        r["srid"] = s.Config.Dynamic ? null : "0";
+        if (!s.Config.Dynamic)
+        {
+            r.Set("srid", 0);
+        }
+
         r.Set("weight", (Math.Max(0, s.UserWeight * h.Throttle(now)) + 15) / 16);
         r.Set("uweight", s.UserWeight);
         r.Set("act", s.Config.Backup ? 0 : 1);
@@ -352,10 +354,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
 
         if (s.Backend.Config.Mode == ProxyMode.Http)
         {
-            Responses(r, e);
-
-            // Requests that were answered.
-            r.Set("req_tot", Enumerable.Range((int)Counter.Http1xx, 6).Sum(i => c.Sum(e, (Counter)i)));
+            long answered = Responses(r, e);
+            r.Set("req_tot", answered);
         }
 
         r.Set("cli_abrt", c.Sum(e, Counter.ClientAborts));
@@ -402,7 +402,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     private static void Check(StatRow r, ServerRuntime s)
     {
         var h = s.Health;
-        r["check_status"] = (s.CheckRunning ? "* " : "") + s.CheckStatus.Code();
+        r["check_status"] = s.CheckRunning ? "* " + s.CheckStatus.Code() : s.CheckStatus.Code();
         if (s.CheckStatus.HasCode())
         {
             r.Set("check_code", (uint)s.CheckCode);
@@ -441,11 +441,11 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("agent_health", s.Health.AgentHealth);
     }
 
-    private StatRow Backend(ProxyRuntime p, long now, bool details, string?[]? cells = null)
+    private StatRow Backend(StatRow r, ProxyRuntime p, long now, bool details)
     {
         var c = state.Counters;
         int e = c.Backend(p.Config.Index);
-        var r = Begin(StatObject.Backend, p.Config, "BACKEND", 0, cells: cells);
+        Begin(r, StatObject.Backend, p.Config, "BACKEND", 0);
         p.BackendSessionsMax = Largest(p.BackendSessionsMax, e);
         Queues(r, e);
         r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
@@ -496,7 +496,9 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Compression(r, e);
         r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
         r.Set("eint", c.Sum(e, Counter.InternalErrors));
-        Zero(r, "agg_server_status", "agg_server_check_status", "agg_check_status");
+        r.Set("agg_server_status", 0);
+        r.Set("agg_server_check_status", 0);
+        r.Set("agg_check_status", 0);
         r.ZeroModules();
         Tls(r, e);
         if (p.Config.Mode == ProxyMode.Http)
@@ -589,15 +591,13 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     public static string? EndPoint(ServerRuntime s) => s.Address switch
     {
         null => s.Config.UnixPath is null ? null : "unix",
-        { AddressFamily: AddressFamily.InterNetworkV6 } a => FormattableString.Invariant($"[{a}]:{s.Port}"),
-        IPAddress a => FormattableString.Invariant($"{a}:{s.Port}"),
+        { AddressFamily: AddressFamily.InterNetworkV6 } a => $"[{a}]:{s.Port}",
+        IPAddress a => $"{a}:{s.Port}",
     };
 
-    private static StatRow Begin(
-        StatObject type, ProxyConfig p, string name, int sid, bool check = false, string?[]? cells = null)
+    private static void Begin(StatRow r, StatObject type, ProxyConfig p, string name, int sid, bool check = false)
     {
-        cells.AsSpan().Clear();
-        var r = new StatRow(type, p, sid, cells) { Checked = check };
+        r.Begin(type, p, sid, check);
         r["pxname"] = p.Name;
         r["svname"] = name;
         r.Set("pid", 1);
@@ -611,7 +611,6 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             { Mode: ProxyMode.Http } => "http",
             _ => "tcp",
         };
-        return r;
     }
 
     private void Queues(StatRow r, int e)
@@ -640,16 +639,22 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("wredis", state.Counters.Sum(e, Counter.Redispatches));
     }
 
-    private static readonly string[] Classes = ["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx"];
+    /// <summary>In the order of their counters.</summary>
+    private static readonly string[] Classes =
+        ["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other"];
 
-    private void Responses(StatRow r, int e)
+    /// <summary>Sets the counts of the status classes, and returns their sum.</summary>
+    private long Responses(StatRow r, int e)
     {
+        long all = 0;
         for (int i = 0; i < Classes.Length; i++)
         {
-            r.Set(Classes[i], state.Counters.Sum(e, Counter.Http1xx + i));
+            long count = state.Counters.Sum(e, Counter.Http1xx + i);
+            r.Set(Classes[i], count);
+            all += count;
         }
 
-        r.Set("hrsp_other", state.Counters.Sum(e, Counter.HttpOther));
+        return all;
     }
 
     private void LastSession(StatRow r, int e, long now)
@@ -679,12 +684,4 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     /// </summary>
     private long Largest(long known, int e) => Math.Max(known, Math.Max(
         state.Counters.Max(e, Counter.SessionsMax), state.Counters.Sum(e, Counter.SessionsCurrent)));
-
-    private static void Zero(StatRow r, params string[] names)
-    {
-        foreach (string n in names)
-        {
-            r[n] = "0";
-        }
-    }
 }

@@ -37,6 +37,8 @@ public static class StatFields
         return new StatField(p[0], p[1], p.Length > 3 ? p[3] : p[1], p[2]);
     })];
 
+    public static int Count { get; } = All.Count;
+
     /// <summary>The position of each column, by name.</summary>
     public static FrozenDictionary<string, int> Position { get; } =
         All.Select((f, i) => (f.Name, i)).ToFrozenDictionary(x => x.Name, x => x.i, StringComparer.Ordinal);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 
 namespace Buoy.Balancer.Stats;
@@ -5,94 +6,37 @@ namespace Buoy.Balancer.Stats;
 /// <summary>Prints rows as CSV, typed lines or JSON (management manual 9.1, 9.2; <c>show schema json</c>).</summary>
 public static class StatFormats
 {
-    /// <summary>Whether each column holds text. Numbers never need quotes.</summary>
-    private static readonly bool[] IsText = [.. StatFields.All.Select(f => f.Type == "str")];
+    private static readonly SearchValues<char> NeedsQuotes = SearchValues.Create(",\"\n");
 
-    /// <summary>The CSV's first line.</summary>
-    public static string CsvHeader()
-    {
-        var s = new StringBuilder("# ");
-        for (int i = 0; i < StatFields.All.Count; i++)
-        {
-            s.Append(i == StatFields.FirstOfModules ? "-," : "").Append(StatFields.All[i].Name).Append(',');
-        }
+    private static string CsvHeader => field ??= "# " + string.Concat(
+        StatFields.All.Select(static (f, i) => $"{(i == StatFields.FirstOfModules ? "-," : "")}{f.Name},")) + "\n";
 
-        return s.Append('\n').ToString();
-    }
+    /// <summary>By column: the text that is the same in each row but a backend's, up to the value.</summary>
+    private static string[] JsonHeads => field ??= Heads(static (f, i) => JsonHead(i, f.Name, f.Tags, f.Type));
 
-    /// <summary>One CSV line.</summary>
-    public static void Csv(StringBuilder s, StatRow r)
-    {
-        for (int i = 0; i < StatFields.All.Count; i++)
-        {
-            s.Append(i == StatFields.FirstOfModules ? "-," : "");
-            string v = r[i] ?? "";
-            if (IsText[i] && v.AsSpan().IndexOfAny(",\"\n") >= 0)
-            {
-                s.Append('"').Append(v.Replace("\"", "\"\"", StringComparison.Ordinal)).Append('"');
-            }
-            else
-            {
-                s.Append(v);
-            }
+    private static string[] BackendJsonHeads =>
+        field ??= Heads(static (f, i) => JsonHead(i, f.Name, f.BackendTags, f.Type));
 
-            s.Append(',');
-        }
+    private static string[] TypedHeads => field ??= Heads(static (f, i) => $"{i}.{f.Name}.1:{f.Tags}:{f.Type}:");
 
-        s.Append('\n');
-    }
+    private static string[] BackendTypedHeads =>
+        field ??= Heads(static (f, i) => $"{i}.{f.Name}.1:{f.BackendTags}:{f.Type}:");
 
-    /// <summary>Appends one line for each column that has a value.</summary>
-    public static void Typed(StringBuilder s, StatRow r, bool description = false)
-    {
-        char type = r.Type switch { StatObject.Frontend => 'F', StatObject.Backend => 'B',
-            StatObject.Listener => 'L', _ => 'S' };
-        for (int i = 0; i < StatFields.All.Count; i++)
-        {
-            if (r[i] is { } v)
-            {
-                var f = StatFields.All[i];
-                s.Append(
-                    FormattableString.Invariant(
-                        $"{type}.{r.Proxy.Id}.{r.Id}.{i}.{f.Name}.1:{TagsOf(f, r)}:{f.Type}:{v}"));
-                s.Append(description ? $":\"{StatDescriptions.Stat(f.Name)}\"\n" : "\n");
-            }
-        }
-    }
+    internal static Listing Csv(IEnumerable<StatRow> rows) => Listing.Of(CsvHeader, rows, AppendCsv);
 
-    /// <summary>One JSON array of the row's columns.</summary>
-    public static void Json(StringBuilder s, StatRow r)
-    {
-        s.Append('[');
-        bool first = true;
-        for (int i = 0; i < StatFields.All.Count; i++)
-        {
-            if (r[i] is not { } v)
-            {
-                continue;
-            }
+    /// <summary>One line for each column that has a value.</summary>
+    internal static Listing Typed(IEnumerable<StatRow> rows, bool description = false) =>
+        Listing.Of("", rows, (s, r) => AppendTyped(s, r, description));
 
-            var f = StatFields.All[i];
-            s.Append(first ? "" : ",");
-            first = false;
-            s.Append(
-                FormattableString.Invariant($"{{\"objType\":\"{r.Type}\",\"proxyId\":{r.Proxy.Id},\"id\":{r.Id},"));
-            JsonField(s, i, f.Name, TagsOf(f, r), f.Type, v);
-            s.Append('}');
-        }
-
-        s.Append(']');
-    }
+    /// <summary>An array with one array of columns for each row.</summary>
+    internal static Listing Json(IEnumerable<StatRow> rows, string lineEnd = "") =>
+        Listing.Of("[", rows.Index(), static (s, r) => AppendJson(s.Append(r.Index == 0 ? "" : ","), r.Item),
+            "]" + lineEnd);
 
     /// <summary>The part of a JSON object that statistics and process information share.</summary>
     public static void JsonField(StringBuilder s, int position, string name, string tags, string type, string value)
     {
-        s.Append(
-            FormattableString.Invariant($"\"field\":{{\"pos\":{position},\"name\":\"{name}\"}},\"processNum\":1,"));
-        s.Append(
-            $"\"tags\":{{\"origin\":\"{Origin(tags[0])}\",\"nature\":\"{Nature(tags[1])}\",").Append(
-            $"\"scope\":\"{Scope(tags[2])}\"}},");
-        s.Append($"\"value\":{{\"type\":\"{type}\",\"value\":");
+        s.Append(JsonHead(position, name, tags, type));
         if (type == "str")
         {
             JsonString(s, value);
@@ -103,6 +47,94 @@ public static class StatFormats
         }
 
         s.Append('}');
+    }
+
+    private static string[] Heads(Func<StatField, int, string> head) => [.. StatFields.All.Select(head)];
+
+    private static string JsonHead(int position, string name, string tags, string type) =>
+        $"\"field\":{{\"pos\":{position},\"name\":\"{name}\"}},\"processNum\":1,"
+        + $"\"tags\":{{\"origin\":\"{Origin(tags[0])}\",\"nature\":\"{Nature(tags[1])}\","
+        + $"\"scope\":\"{Scope(tags[2])}\"}},\"value\":{{\"type\":\"{type}\",\"value\":";
+
+    private static void AppendCsv(StringBuilder s, StatRow r)
+    {
+        for (int i = 0; i < StatFields.Count; i++)
+        {
+            if (i == StatFields.FirstOfModules)
+            {
+                s.Append("-,");
+            }
+
+            if (r.NumberAt(i) is { } number)
+            {
+                s.Append(number);
+            }
+            else if (r[i] is { } text)
+            {
+                s.Append(text.ContainsAny(NeedsQuotes) ? $"\"{text.Replace("\"", "\"\"")}\"" : text);
+            }
+
+            s.Append(',');
+        }
+
+        s.Append('\n');
+    }
+
+    private static void AppendTyped(StringBuilder s, StatRow r, bool description)
+    {
+        char type = r.Type switch
+        {
+            StatObject.Frontend => 'F',
+            StatObject.Backend => 'B',
+            StatObject.Listener => 'L',
+            _ => 'S',
+        };
+        string owner = $"{type}.{r.Proxy.Id}.{r.Id}.";
+        string[] heads = r.Type == StatObject.Backend ? BackendTypedHeads : TypedHeads;
+        for (int i = 0; i < heads.Length; i++)
+        {
+            if (!r.Has(i))
+            {
+                continue;
+            }
+
+            r.AppendTo(s.Append(owner).Append(heads[i]), i);
+            if (description)
+            {
+                s.Append(":\"").Append(StatDescriptions.Stat(StatFields.All[i].Name)).Append('"');
+            }
+
+            s.Append('\n');
+        }
+    }
+
+    private static void AppendJson(StringBuilder s, StatRow r)
+    {
+        string owner = $"{{\"objType\":\"{r.Type}\",\"proxyId\":{r.Proxy.Id},\"id\":{r.Id},";
+        string[] heads = r.Type == StatObject.Backend ? BackendJsonHeads : JsonHeads;
+        char separator = '[';
+        for (int i = 0; i < heads.Length; i++)
+        {
+            if (!r.Has(i))
+            {
+                continue;
+            }
+
+            s.Append(separator).Append(owner).Append(heads[i]);
+            separator = ',';
+            if (r.NumberAt(i) is { } number)
+            {
+                s.Append(number);
+            }
+            else
+            {
+                JsonString(s, r[i]!);
+            }
+
+            s.Append("}}");
+        }
+
+        s.Append(']');
     }
 
     /// <summary>A JSON string with its quotes.</summary>
@@ -122,8 +154,6 @@ public static class StatFormats
 
         s.Append('"');
     }
-
-    private static string TagsOf(StatField f, StatRow r) => r.Type == StatObject.Backend ? f.BackendTags : f.Tags;
 
     private static string Origin(char c) =>
         c switch { 'M' => "Metric", 'S' => "Status", 'K' => "Key", 'C' => "Config", _ => "Product" };

@@ -85,28 +85,36 @@ internal static class StatsPage
         .then(h=>{clearTimeout(late);c.className="";sessionStorage.setItem(c.id,c.innerHTML=h)})}</script>
         """;
 
-    private static readonly (string Group, (string Title, string Field)[] Columns)[] Groups =
-    [
-        ("Queue", [("Cur", "qcur"), ("Max", "qmax"), ("Limit", "qlimit")]),
-        ("Session rate", [("Cur", "rate"), ("Max", "rate_max"), ("Limit", "rate_lim")]),
-        ("Sessions",
-            [("Cur", "scur"), ("Max", "smax"), ("Limit", "slim"), ("Total", "stot"), ("LbTot", "lbtot"),
-                ("Last", "lastsess")]),
-        ("Bytes", [("In", "bin"), ("Out", "bout")]),
-        ("Denied", [("Req", "dreq"), ("Resp", "dresp")]),
-        ("Errors", [("Req", "ereq"), ("Conn", "econ"), ("Resp", "eresp")]),
-        ("Warnings", [("Retr", "wretr"), ("Redis", "wredis")]),
-        ("Server",
-            [("Status", "status"), ("LastChk", "check"), ("Wght", "weight"), ("Act", "act"), ("Bck", "bck"),
-                ("Chk", "chkfail"),
-            ("Dwn", "chkdown"), ("Dwntme", "downtime"), ("Thrtle", "throttle")]),
-    ];
-
-    public static void Write(
+    /// <param name="tables">The rows of each proxy.</param>
+    public static IEnumerable<ListingStep> Write(
         StringBuilder s, ControlPlane plane, StatsConfig stats, StatsService.Request wanted,
-            IReadOnlyList<StatRow> rows, long now, bool admin)
+        IEnumerable<IEnumerable<StatRow>> tables, bool admin)
     {
-        var info = plane.Info.Items(plane.Situation(), now).ToDictionary(i => i.Name, i => i.Value);
+        Top(s, plane, stats, wanted);
+        foreach (var step in tables.SelectMany(rows => StatsTable.Write(s, rows, stats, admin)))
+        {
+            yield return step;
+        }
+
+        s.Append("<footer>Rates are those of the last second; limits shown as - are not set.</footer>\n");
+        s.Append(TipOnTap).Append(KeepPlace).Append("\n</body></html>\n");
+    }
+
+    /// <summary>Escapes the characters that are special in HTML. Bytes beyond ASCII stay as they are.</summary>
+    public static string EscapeHtml(string s)
+    {
+        if (s.AsSpan().IndexOfAny("&<>\"'") < 0)
+        {
+            return s;
+        }
+
+        return s.Replace("&", "&amp;").Replace("<", "&lt;")
+            .Replace(">", "&gt;").Replace("\"", "&quot;").Replace("'", "&#39;");
+    }
+
+    private static void Top(StringBuilder s, ControlPlane plane, StatsConfig stats, StatsService.Request wanted)
+    {
+        var info = plane.Info.Items(plane.Situation(), Linux.EventLoop.Now).ToDictionary(i => i.Name, i => i.Value);
         string version = stats.HideVersion ? "" : " " + info["Version"];
         string node = stats.ShowNode ? " on " + info["node"] : "";
         s.Append("<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n")
@@ -154,14 +162,6 @@ internal static class StatsPage
             s.Append($"<p class=\"result {kind}\"><a href=\"{uri}\" title=\"Remove this message\">[X]</a> ")
                 .Append($"<span class=\"s\">{html}</span></p>\n");
         }
-
-        foreach (var group in rows.GroupBy(r => r.Proxy.Index))
-        {
-            Table(s, [.. group], stats, admin && group.Any(r => r.Type == StatObject.Server));
-        }
-
-        s.Append("<footer>Rates are those of the last second; limits shown as - are not set.</footer>\n");
-        s.Append(TipOnTap).Append(KeepPlace).Append("\n</body></html>\n");
     }
 
     private static void Facts(StringBuilder s, Dictionary<string, string> info)
@@ -181,165 +181,5 @@ internal static class StatsPage
         }
 
         s.Append("</div>\n");
-    }
-
-    private static void Table(StringBuilder s, IReadOnlyList<StatRow> rows, StatsConfig stats, bool form)
-    {
-        var p = rows[0].Proxy;
-        s.Append($"<h2 id=\"{EscapeHtml(p.Name)}\">{EscapeHtml(p.Name)}</h2>\n");
-        if (stats.ShowLegends)
-        {
-            string balance = p.HasBackend ? ", balance " + p.Balance.Algorithm : "";
-            s.Append(
-                CultureInfo.InvariantCulture,
-                    $"<div class=\"facts\">mode {p.Mode.ToString().ToLowerInvariant()}, ").Append(
-                    CultureInfo.InvariantCulture, $"id #{p.Id}{EscapeHtml(balance)}</div>\n");
-        }
-
-        s.Append(form ? "<form method=\"post\">" : "").Append("<div class=\"wrap\"><table><tr><th rowspan=\"2\"></th>");
-        foreach (var (group, columns) in Groups)
-        {
-            s.Append(CultureInfo.InvariantCulture, $"<th colspan=\"{columns.Length}\">{group}</th>");
-        }
-
-        s.Append("</tr>\n<tr>");
-        foreach (var (title, _) in Groups.SelectMany(g => g.Columns))
-        {
-            s.Append($"<th>{title}</th>");
-        }
-
-        s.Append("</tr>\n");
-        foreach (var r in rows)
-        {
-            s.Append($"<tr class=\"{Class(r)}\"><td{Legend(r, stats)} data-state=\"{EscapeHtml(r["status"] ?? "")}\">")
-                .Append($"<label>{(form ? Box(r) : "")}{EscapeHtml(Name(r))}</label></td>");
-            foreach (var (_, field) in Groups.SelectMany(g => g.Columns))
-            {
-                s.Append(field == "status" ? "<td class=\"s\"" : "<td");
-                if (Value(r, field) is { Length: > 0 } value)
-                {
-                    s.Append(StatTooltips.Of(r, field) is { Length: > 0 } tip ? $" title=\"{EscapeHtml(tip)}\">" : ">")
-                        .Append(
-                        EscapeHtml(value));
-                }
-                else
-                {
-                    s.Append('>');
-                }
-
-                s.Append("</td>");
-            }
-
-            s.Append("</tr>\n");
-        }
-
-        s.Append("</table></div>\n");
-        if (form)
-        {
-            s.Append("<label>With the selected servers: <select name=action><option value=\"\"></option>");
-            foreach (var (action, title) in StatsAdmin.Actions)
-            {
-                s.Append($"<option value=\"{action}\">{title}</option>");
-            }
-
-            s.Append("</select></label><input type=\"hidden\" name=\"b\" value=\"#").Append(
-                CultureInfo.InvariantCulture, $"{p.Id}\">")
-                .Append("&nbsp;<input type=\"submit\" value=\"Apply\"></form>\n");
-        }
-    }
-
-    private static string Box(StatRow r)
-    {
-        if (r.Type != StatObject.Server)
-        {
-            return "";
-        }
-
-        return $"<input class='{EscapeHtml(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" "
-            + $"value=\"{EscapeHtml(r["svname"]!)}\">";
-    }
-
-    private static string Name(StatRow r) => r.Type switch
-    {
-        StatObject.Frontend => "Frontend",
-        StatObject.Backend => "Backend",
-        _ => r["svname"]!,
-    };
-
-    private static string Class(StatRow r)
-    {
-        string status = r["status"] ?? "";
-        string kind = status switch
-        {
-            "no check" or "STOP" or "PAUSED" => "off",
-            "UP" or "OPEN" => "up",
-            _ when status.StartsWith("MAINT", StringComparison.Ordinal) => "off",
-            _ when status.StartsWith("DOWN", StringComparison.Ordinal) => "down",
-            _ => "half",
-        };
-        return r.Type == StatObject.Server ? kind : kind + " total";
-    }
-
-    private static string Legend(StatRow r, StatsConfig stats)
-    {
-        if (stats.ShowLegends && r["addr"] is { } a)
-        {
-            return $" title=\"{EscapeHtml(a)}, id #{r.Id.ToString(CultureInfo.InvariantCulture)}\"";
-        }
-
-        return "";
-    }
-
-    private static string Value(StatRow r, string field) => field switch
-    {
-        "status" when r.Type != StatObject.Frontend && r["lastchg"] is { } c => $"{Ago(c)} {r["status"]}",
-        "status" => r["status"] ?? "",
-        "check" when r["check_status"] is { } check => LastCheck(r, check),
-        "weight" when r["uweight"] is { } wanted => $"{r["weight"]}/{wanted}",
-        "check" => "",
-        "lastsess" => r["lastsess"] switch
-        {
-            null => "",
-            "-1" => "?",
-            string seconds => Ago(seconds),
-        },
-        "downtime" => r["downtime"] is { } d ? Ago(d) : "",
-        "act" when r.Type == StatObject.Server => r["act"] == "1" ? "Y" : "-",
-        "bck" when r.Type == StatObject.Server => r["bck"] == "1" ? "Y" : "-",
-        "throttle" => r["throttle"] is { } t ? t + "%" : "",
-        "rate_lim" => r["rate_lim"] is null or "0" ? "-" : r["rate_lim"]!,
-        _ => r[StatFields.Position[field]] ?? "",
-    };
-
-    private static string LastCheck(StatRow r, string status)
-    {
-        string codeText = r["check_code"] is { } code ? "/" + code : "";
-        string durationText = r["check_duration"] is { } ms ? $" in {ms}ms" : "";
-        return status + codeText + durationText;
-    }
-
-    /// <summary>Formats a number of seconds in its two largest units.</summary>
-    private static string Ago(string seconds)
-    {
-        var t = TimeSpan.FromSeconds(long.Parse(seconds, CultureInfo.InvariantCulture));
-        return t switch
-        {
-            { TotalDays: >= 1 } => FormattableString.Invariant($"{t.Days}d{t.Hours}h"),
-            { TotalHours: >= 1 } => FormattableString.Invariant($"{t.Hours}h{t.Minutes}m"),
-            { TotalMinutes: >= 1 } => FormattableString.Invariant($"{t.Minutes}m{t.Seconds}s"),
-            _ => FormattableString.Invariant($"{t.Seconds}s"),
-        };
-    }
-
-    /// <summary>Escapes the characters that are special in HTML. Bytes beyond ASCII stay as they are.</summary>
-    private static string EscapeHtml(string s)
-    {
-        if (s.AsSpan().IndexOfAny("&<>\"'") < 0)
-        {
-            return s;
-        }
-
-        return s.Replace("&", "&amp;").Replace("<", "&lt;")
-            .Replace(">", "&gt;").Replace("\"", "&quot;").Replace("'", "&#39;");
     }
 }

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Language;
@@ -36,6 +35,8 @@ public sealed class StatsService : ILocalService
     {
         /// <summary>The result of the preceding admin action, as in <c>;st=DONE</c>.</summary>
         public string? Result { get; init; }
+
+        public ServerFilter Filter => new(Up, NoMaintenance);
     }
 
     /// <inheritdoc/>
@@ -43,19 +44,8 @@ public sealed class StatsService : ILocalService
         _uris[proxy] is { } uri && Path(target).StartsWith(uri);
 
     /// <inheritdoc/>
-    public void Respond(LocalRequest request, Action<byte[], bool> reply) => _plane.Post(() => _plane.AfterTurn(() =>
-    {
-        if (RespondWithPanel(request, reply))
-        {
-            return;
-        }
-
-        var (bytes, close) = Response(request);
-        if (request.Method != "POST" || _plane.Cli.Replica?.Confirm(() => reply(bytes, close)) != true)
-        {
-            reply(bytes, close);
-        }
-    }));
+    public void Respond(LocalRequest request, Action<LocalReply> reply) =>
+        _plane.Post(() => _plane.AfterTurn(() => RespondNow(request, reply)));
 
     /// <inheritdoc/>
     public void Scrape(LocalRequest request, Action<IEnumerable<ReadOnlyMemory<byte>>> reply) =>
@@ -65,59 +55,37 @@ public sealed class StatsService : ILocalService
     internal static ClusterPanel? PanelOf(ControlPlane plane, StatsConfig stats) =>
         stats.Scopes.Count == 0 ? plane.Options.Cluster : null;
 
-    /// <summary>
-    /// Answers <c>;cluster</c>, and returns false for other requests. The page fetches the panel separately, so that
-    /// its tables never wait for the cluster daemon.
-    /// </summary>
-    private bool RespondWithPanel(LocalRequest request, Action<byte[], bool> reply)
+    private void RespondNow(LocalRequest request, Action<LocalReply> reply)
     {
         var proxy = _plane.State.Config.Proxies[request.Proxy];
         var stats = proxy.Stats!;
-        if (request.Method != "GET" || !request.Target.EndsWith(";cluster", StringComparison.Ordinal)
-            || PanelOf(_plane, stats) is not { } panel || (stats.Auth.Count > 0 && !Authorized(request, stats)))
-        {
-            return false;
-        }
-
-        panel.Ask(_loop, html =>
-        {
-            byte[] response = html is null
-                ? PageReply.Error(request, "503 Service Unavailable", "The cluster daemon does not answer.")
-                : PageReply.Page(request, "text/html; charset=utf-8", html);
-            bool close = proxy.HttpConnection == HttpConnectionMode.Close || PageReply.Closes(request);
-            reply(response, close);
-        });
-        return true;
-    }
-
-    private (byte[] Bytes, bool Close) Response(LocalRequest request)
-    {
-        var proxy = _plane.State.Config.Proxies[request.Proxy];
-        var stats = proxy.Stats!;
-        bool close = proxy.HttpConnection == HttpConnectionMode.Close || PageReply.Closes(request);
         if (stats.Auth.Count > 0 && !Authorized(request, stats))
         {
             string realm = stats.Realm.Replace("\"", "\\\"", StringComparison.Ordinal);
-            return (PageReply.Error(
-                request, "401 Unauthorized", HaproxyTexts.PageText(401),
-                $"www-authenticate: Basic realm=\"{realm}\"\r\n"), true);
+            string challenge = $"www-authenticate: Basic realm=\"{realm}\"\r\n";
+            reply(new(PageReply.Error(request, "401 Unauthorized", HaproxyTexts.PageText(401), challenge), true));
+            return;
+        }
+
+        bool close = proxy.HttpConnection == HttpConnectionMode.Close || PageReply.Closes(request);
+        bool wantsPanel = request.Method == "GET" && request.Target.EndsWith(";cluster", StringComparison.Ordinal);
+        if (wantsPanel && PanelOf(_plane, stats) is { } panel)
+        {
+            panel.Ask(_loop, html => SendPanel(request, html, close, reply));
+            return;
         }
 
         var wanted = Parse(request.Target, stats.Uri);
         bool admin = StatsAdmin.Allowed(stats, request);
         if (request.Method == "POST")
         {
-            string result = admin && StatsAdmin.IsSameSite(request)
-                ? StatsAdmin.Act(_plane, proxy, ByteText.Of(request.Body)) : "DENY";
-            // HAProxy does not keep a scope of one letter.
-            string scope = wanted.Scope is { Length: > 1 } part
-                ? "?scope=" + Uri.EscapeDataString(ByteText.ToSystem(part)) : "";
-            string upOption = wanted.Up ? ";up" : "";
-            string closeHeader = close ? "connection: close\r\n" : "";
-            return (ByteText.Bytes(
-                "HTTP/1.1 303 See Other\r\ncache-control: no-cache\r\ncontent-type: text/plain\r\ncontent-length: 0\r\n"
-                + $"location: {stats.Uri};st={result}{upOption}{scope}\r\n"
-                + $"{closeHeader}\r\n"), close);
+            var response = new LocalReply(Act(request, proxy, wanted, admin, close), close);
+            if (_plane.Cli.Replica?.Confirm(() => reply(response)) != true)
+            {
+                reply(response);
+            }
+
+            return;
         }
 
         string type = wanted.Format switch
@@ -126,72 +94,64 @@ public sealed class StatsService : ILocalService
             "json" or "json-schema" => "application/json",
             _ => "text/html",
         };
-        string refresh = stats.Refresh is > 0 && !wanted.NoRefresh
-            ? FormattableString.Invariant($"refresh: {stats.Refresh}\r\n") : "";
-        return (PageReply.Page(request, type, Body(proxy, stats, wanted, admin), refresh), close);
+        string refresh = stats.Refresh is > 0 && !wanted.NoRefresh ? $"refresh: {stats.Refresh}\r\n" : "";
+        new PageStream(request, Body(proxy, wanted, admin), _plane.Post, reply).Begin(type, refresh, close);
     }
 
-    private string Body(ProxyConfig proxy, StatsConfig stats, Request wanted, bool admin)
+    /// <summary>
+    /// Answers <c>;cluster</c>. The page fetches the panel separately, so that its tables never wait for the daemon.
+    /// </summary>
+    private void SendPanel(LocalRequest request, string? html, bool close, Action<LocalReply> reply)
     {
-        long now = EventLoop.Now;
-        var rows = _plane.Cli.Rows(now, stats.ShowLegends).Where(r => InScope(r, proxy, wanted)).ToList();
-        var s = new StringBuilder();
-        switch (wanted.Format)
+        if (html is null)
         {
-            case "csv":
-                s.Append(StatFormats.CsvHeader());
-                rows.ForEach(r => StatFormats.Csv(s, r));
-                break;
-            case "typed":
-                rows.ForEach(r => StatFormats.Typed(s, r));
-                break;
-            case "json":
-                s.Append('[');
-                rows.ForEach(r =>
-                {
-                    s.Append(s.Length > 1 ? "," : "");
-                    StatFormats.Json(s, r);
-                });
-                s.Append(']');
-                break;
-            case "json-schema":
-                s.Append(Control.Cli.JsonSchema.Text).Append('\n');
-                break;
-            default:
-                StatsPage.Write(s, _plane, stats, wanted, rows, now, admin);
-                break;
+            const string Silent = "The cluster daemon does not answer.";
+            reply(new(PageReply.Error(request, "503 Service Unavailable", Silent), close));
+            return;
         }
 
-        return s.ToString();
+        new PageStream(request, Listing.Of(html), _plane.Post, reply).Begin("text/html; charset=utf-8", "", close);
+    }
+
+    /// <summary>Carries a form out, and returns the redirect to its result.</summary>
+    private byte[] Act(LocalRequest request, ProxyConfig proxy, Request wanted, bool admin, bool close)
+    {
+        string result = admin && StatsAdmin.IsSameSite(request)
+            ? StatsAdmin.Act(_plane, proxy, ByteText.Of(request.Body)) : "DENY";
+
+        // HAProxy does not keep a scope of one letter.
+        string scope = wanted.Scope is { Length: > 1 } part
+            ? "?scope=" + Uri.EscapeDataString(ByteText.ToSystem(part)) : "";
+        string upOption = wanted.Up ? ";up" : "";
+        string closeHeader = close ? "connection: close\r\n" : "";
+        return ByteText.Bytes(
+            "HTTP/1.1 303 See Other\r\ncache-control: no-cache\r\ncontent-type: text/plain\r\ncontent-length: 0\r\n"
+            + $"location: {proxy.Stats!.Uri};st={result}{upOption}{scope}\r\n{closeHeader}\r\n");
+    }
+
+    private Listing Body(ProxyConfig page, Request wanted, bool admin)
+    {
+        var stats = page.Stats!;
+        var spare = new StatRow();
+        var tables = _plane.Proxies.Where(p => IsInScope(p.Config, page, wanted))
+            .Select(p => _plane.Cli.Rows(EventLoop.Now, stats.ShowLegends, p, spare).Where(wanted.Filter.Shows));
+        var rows = tables.SelectMany(static table => table);
+        return wanted.Format switch
+        {
+            "csv" => StatFormats.Csv(rows),
+            "typed" => StatFormats.Typed(rows),
+            "json" => StatFormats.Json(rows),
+            "json-schema" => Listing.Of(Control.Cli.JsonSchema.Text + "\n"),
+            _ => new(text => StatsPage.Write(text, _plane, stats, wanted, tables, admin)),
+        };
     }
 
     /// <summary>Is the proxy within the <c>stats scope</c> of that section's page?</summary>
     internal static bool Shows(ProxyConfig page, ProxyConfig proxy) => page.Stats!.Scopes.Count == 0
         || page.Stats.Scopes.Any(name => name == "." ? proxy.Index == page.Index : proxy.Name == name);
 
-    private static bool InScope(StatRow r, ProxyConfig own, Request wanted)
-    {
-        if (!Shows(own, r.Proxy))
-        {
-            return false;
-        }
-
-        if (wanted.Scope is { Length: > 0 } part && !r.Proxy.Name.Contains(part, StringComparison.OrdinalIgnoreCase))
-        {
-            return false;
-        }
-
-        if (r.Type != StatObject.Server)
-        {
-            return true;
-        }
-
-        string status = r["status"] ?? "";
-        bool maintenance = status.StartsWith("MAINT", StringComparison.Ordinal);
-        bool hiddenAsDown = wanted.Up && (maintenance || status.StartsWith("DOWN", StringComparison.Ordinal));
-        bool hiddenAsMaintenance = wanted.NoMaintenance && maintenance;
-        return !hiddenAsDown && !hiddenAsMaintenance;
-    }
+    private static bool IsInScope(ProxyConfig proxy, ProxyConfig page, Request wanted) =>
+        Shows(page, proxy) && proxy.Name.Contains(wanted.Scope ?? "", StringComparison.OrdinalIgnoreCase);
 
     internal static Request Parse(string target, string uri)
     {

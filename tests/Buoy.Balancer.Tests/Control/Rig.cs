@@ -15,7 +15,7 @@ internal sealed class FakeDataPlane : IDataPlane
 
     public IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind() => [];
     public void Start() => Note("start");
-    public void ServersChanged() => Note("changed");
+    public void ServersChanged(int[] backends) => Note("changed");
     public void ShutdownSessions(int server, bool asked) => Note($"shutdown {server}");
     public void StopListening() => Note("stop");
     public void SetFrontend(int proxy, bool enabled) => Note($"frontend {proxy} {enabled}");

@@ -15,7 +15,7 @@ public sealed class ServerNoticeTests
         File.WriteAllText(scratch["cfg"], "backend b\n option log-health-checks\n server s 127.0.0.1:1 check\n");
         using var rig = new ControlRig(ConfigurationLoader.Load([scratch["cfg"]]).Config!);
         List<ServerNotice> notices = [];
-        var operations = new ServerOperations(rig.State, rig.Plane.Servers, notices.Add, _ => { }, () => { });
+        var operations = new ServerOperations(rig.State, rig.Plane.Servers, notices.Add, _ => { }, _ => { });
         var server = rig.Plane.Servers[0];
         operations.Begin(0);
         operations.Drain(server, 1);

@@ -46,7 +46,7 @@ public sealed class ChaosTests
         for (int i = 0; i < 20; i++)
         {
             h.Slot(2).Eligible = i % 2;
-            h.Plane.ServersChanged();
+            h.Plane.ServersChanged([h.Config.Servers[0].Proxy]);
             h.Plane.ShutdownSessions(i % 3, asked: true);
             using var turned = new ManualResetEventSlim();
             h.Plane.Ping(turned.Set);
@@ -54,7 +54,7 @@ public sealed class ChaosTests
         }
 
         h.Slot(2).Eligible = 1;
-        h.Plane.ServersChanged();
+        h.Plane.ServersChanged([h.Config.Servers[0].Proxy]);
         Array.ForEach(clients, c => c.Join());
 
         // All were accepted, also those that the kernel still held when their client had gone, and all have ended.

@@ -579,10 +579,10 @@ public sealed class HttpTests
     {
         public bool Matches(int proxy, ReadOnlySpan<byte> target) => target.SequenceEqual("/stats"u8);
 
-        public void Respond(LocalRequest request, Action<byte[], bool> reply)
+        public void Respond(LocalRequest request, Action<LocalReply> reply)
         {
             string body = $"{request.Method} {request.Target} {Encoding.ASCII.GetString(request.Body)}";
-            reply(Encoding.ASCII.GetBytes(Reply(body)), false);
+            reply(new(Encoding.ASCII.GetBytes(Reply(body)), false));
         }
     }
 }

@@ -268,7 +268,7 @@ public sealed class TcpTests
         using var b = Backend.Named("b");
         using var h = new Harness([a.Port, b.Port]);
         h.Slot(0).Eligible = 0;
-        h.Plane.ServersChanged();
+        h.Plane.ServersChanged([h.Config.Servers[0].Proxy]);
         h.Ping();
         for (int i = 0; i < 4; i++)
         {
@@ -277,7 +277,7 @@ public sealed class TcpTests
         }
 
         h.Slot(1).Eligible = 0;
-        h.Plane.ServersChanged();
+        h.Plane.ServersChanged([h.Config.Servers[0].Proxy]);
         h.Ping();
         using var last = h.Connect();
         Assert.Equal(0, last.Receive(new byte[1]));
@@ -292,7 +292,7 @@ public sealed class TcpTests
         using var c1 = h.Connect();
         Assert.Equal("a", Harness.ReadToEnd(c1));
         h.Slot(0).Eligible = 0;
-        h.Plane.ServersChanged();
+        h.Plane.ServersChanged([h.Config.Servers[0].Proxy]);
         h.Ping();
         using var c2 = h.Connect();
         Assert.Equal("b", Harness.ReadToEnd(c2));

@@ -78,7 +78,7 @@ internal sealed class FakeParts : IBalancerParts
         {
         }
 
-        public void ServersChanged()
+        public void ServersChanged(int[] backends)
         {
         }
 
@@ -127,7 +127,7 @@ internal sealed class FakeParts : IBalancerParts
 
         public bool Matches(int proxy, ReadOnlySpan<byte> target) => false;
 
-        public void Respond(LocalRequest request, Action<byte[], bool> reply)
+        public void Respond(LocalRequest request, Action<LocalReply> reply)
         {
         }
 

@@ -98,9 +98,9 @@ public sealed partial class StatsAdminTests
         rig.Plane.Local.Respond(
             new LocalRequest(
                 proxy, method, target, [], Encoding.ASCII.GetBytes(body), new IPEndPoint(IPAddress.Loopback, 1)),
-            (bytes, _) =>
+            reply =>
             {
-                said = Encoding.UTF8.GetString(bytes);
+                said = Encoding.UTF8.GetString(reply.Bytes.Span);
                 answered.Set();
             });
         Assert.True(answered.Wait(TimeSpan.FromSeconds(30)));

@@ -31,17 +31,18 @@ public sealed class StatsServiceTests
         ControlRig rig, string method, string target, KeyValuePair<string, string>[] headers)
     {
         using var done = new ManualResetEventSlim();
-        (byte[] Bytes, bool Close) got = ([], false);
-        rig.Plane.Local.Respond(
-            new LocalRequest(2, method, target, headers, [], null) { IsHttp10 = true }, (bytes, close) =>
+        var bytes = new List<byte>();
+        bool close = false;
+        rig.Plane.Local.Respond(new LocalRequest(2, method, target, headers, [], null) { IsHttp10 = true }, reply =>
         {
-            got = (bytes, close);
-            done.Set();
+            bytes.AddRange(reply.Bytes.Span);
+            close = reply.Close;
+            (reply.AskForMore ?? done.Set)();
         });
         Assert.True(done.Wait(TimeSpan.FromSeconds(30)));
-        string text = Encoding.UTF8.GetString(got.Bytes);
+        string text = Encoding.UTF8.GetString([.. bytes]);
         int cut = text.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4;
-        return (text[..cut], text[cut..], got.Close);
+        return (text[..cut], text[cut..], close);
     }
 
     [Fact]

@@ -6,17 +6,13 @@ namespace Buoy.Balancer.Control.Cli;
 /// <summary>A response of the runtime API. It has a severity if it is a message rather than a dump.</summary>
 public readonly record struct CliReply(string Text, int? Severity = null)
 {
-    /// <summary>
-    /// Optional text that follows <see cref="Text"/>. It stays in its builder, because it may be too long to copy
-    /// again.
-    /// </summary>
-    internal StringBuilder? Long { get; init; }
-
-    /// <summary>A response that is generated as the client reads it, one piece in each loop iteration.</summary>
-    internal IEnumerator<StringBuilder>? Slices { get; init; }
+    /// <summary>If this is set, it is the response, and <see cref="Text"/> is empty.</summary>
+    internal Stats.Listing? Listing { get; private init; }
 
     /// <summary>The empty response of a successful command.</summary>
     public static CliReply Done { get; } = new("");
+
+    internal static CliReply Of(Stats.Listing listing) => Done with { Listing = listing };
 
     /// <summary>Returns an error message, with the trailing newline that messages have.</summary>
     public static CliReply Error(string text) => new(text + "\n", 3);

@@ -36,13 +36,18 @@ internal static class CliMaps
             return Unknown(map);
         }
 
-        foreach (var e in reference.Elements(version))
+        return CliReply.Of(Stats.Listing.Of("", reference.Elements(version), AppendElement));
+    }
+
+    private static void AppendElement(StringBuilder text, PatternElement element)
+    {
+        text.Append(CultureInfo.InvariantCulture, $"0x{element.Order:x12} {element.Pattern}");
+        if (element.Sample is { } value)
         {
-            s.Append(CultureInfo.InvariantCulture, $"0x{e.Order:x12} {e.Pattern}");
-            s.Append(e.Sample is null ? "" : " " + e.Sample).Append('\n');
+            text.Append(' ').Append(value);
         }
 
-        return new CliReply(s.ToString());
+        text.Append('\n');
     }
 
     /// <summary>

@@ -1,7 +1,9 @@
+using System.Buffers;
 using System.Text;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
 using Buoy.Balancer.Logging;
+using Buoy.Balancer.Stats;
 using Buoy.Linux;
 using Buoy.Linux.Sockets;
 
@@ -46,13 +48,13 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>The commands of the current line that have not run yet.</summary>
     private readonly Queue<string[]> _commands = [];
     private EventLoop.LoopTimer? _wait;
-    private IEnumerator<StringBuilder>? _slices;
+    private Listing? _listing;
     private bool _inputEnded;
     private bool _anyLine;
     private int _commandLines;
     private string? _payloadOf;
     private string _payloadEnd = "";
-    private byte[] _output = [];
+    private ArrayBufferWriter<byte> _output = new();
     private int _sent;
     private PromptMode _prompt;
     private bool _closing;
@@ -148,8 +150,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         string text = _followed.Dump(ref _next);
         if (text.Length > 0)
         {
-            _output = ByteText.Bytes(text);
-            _sent = 0;
+            _output.Write(ByteText.Bytes(text));
             Write();
         }
     }
@@ -195,14 +196,11 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 
     private void OnReady(PollEvents events)
     {
-        if (_slices is not null && _sent == _output.Length)
+        if (_listing is not null && _sent == _output.WrittenCount)
         {
-            if (!_slices.MoveNext())
-            {
-                _slices = null;
-            }
-
-            Work(_slices?.Current ?? Format(CliReply.Done, new StringBuilder()));
+            var rest = new StringBuilder();
+            ContinueListing(rest);
+            Work(rest);
             return;
         }
 
@@ -250,7 +248,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>Answers all complete lines; at the end of input the rest counts as one.</summary>
     private void Work(StringBuilder reply)
     {
-        while (!_closing && _wait is null && _slices is null)
+        while (!_closing && _wait is null && _listing is null)
         {
             if (_commands.TryDequeue(out string[]? words))
             {
@@ -364,10 +362,9 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             Refuse($"The payload has no end: expected {end}. Its command was not run.\n", reply);
         }
 
-        _closing |= _slices is null && ((_inputEnded && _wait is null) || (IsServed && _commandLines <= 1));
+        _closing |= _listing is null && ((_inputEnded && _wait is null) || (IsServed && _commandLines <= 1));
         plane.Flush();
-        _output = _sent < _output.Length ? [.. _output.AsSpan(_sent), .. Bytes(reply)] : Bytes(reply);
-        _sent = 0;
+        Listing.Copy(reply, _output);
         Touch();
 
         // A script that puts a server in maintenance and then stops it relies on the other node knowing.
@@ -405,10 +402,26 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         }
 
         var reply = CliCommands.Run(new CliContext(plane, this), words);
-        _slices = reply.Slices;
-        if (_wait is null && _slices is null)
+        _listing = reply.Listing;
+        if (_listing is not null)
+        {
+            ContinueListing(response);
+        }
+        else if (_wait is null)
         {
             Format(reply, response);
+        }
+    }
+
+    /// <param name="response">The text that comes before the slice. It gets what comes after it.</param>
+    private void ContinueListing(StringBuilder response)
+    {
+        Listing.Copy(response, _output);
+        response.Clear();
+        if (!_listing!.WriteSlice(_output))
+        {
+            _listing = null;
+            Format(CliReply.Done, response);
         }
     }
 
@@ -420,20 +433,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 SeverityOutput == "number" ? FormattableString.Invariant($"[{s}]: ") : $"[{SeverityName(s)}]: ");
         }
 
-        return response.Append(reply.Text).Append(reply.Long).Append('\n').Append(_prompt.IsShown ? "> " : "");
-    }
-
-    /// <summary>Converts the response to bytes without making another copy of its text, which may be long.</summary>
-    private static byte[] Bytes(StringBuilder reply)
-    {
-        byte[] bytes = new byte[reply.Length];
-        int at = 0;
-        foreach (var part in reply.GetChunks())
-        {
-            at += ByteText.Bytes(part.Span, bytes.AsSpan(at));
-        }
-
-        return bytes;
+        return response.Append(reply.Text).Append('\n').Append(_prompt.IsShown ? "> " : "");
     }
 
     private static string SeverityName(int s) => s switch
@@ -455,9 +455,9 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             return;
         }
 
-        while (_sent < _output.Length)
+        while (_sent < _output.WrittenCount)
         {
-            int n = Stream.Send(_output.AsSpan(_sent));
+            int n = Stream.Send(_output.WrittenSpan[_sent..]);
             if (n == -ControlSocket.EAgain)
             {
                 if (!_writing)
@@ -470,17 +470,21 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             }
 
             // A client may leave without reading. The commands that it has sent still run.
-            _sent = n < 0 ? _output.Length : _sent + n;
+            _sent = n < 0 ? _output.WrittenCount : _sent + n;
             Touch();
         }
 
-        if (_slices is not null)
+        _sent = 0;
+        if (_listing is not null)
         {
+            _output.ResetWrittenCount();
             _writing = true;
             loop.Modify(fd, PollEvents.Writable);
             return;
         }
 
+        // A session may stay open for days, and must not keep the room of its longest response.
+        _output = new();
         if (_closing)
         {
             Close();
@@ -499,77 +503,5 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             _writing = false;
             SendRingMessages();
         }
-    }
-}
-
-/// <summary>Splits a line of the runtime API into commands and words.</summary>
-public static class CliParser
-{
-    private const int MaxPattern = 7;
-
-    /// <summary>
-    /// If the line ends in <c>&lt;&lt;</c> or <c>&lt;&lt;PATTERN</c>, returns its commands and the line that will end
-    /// the payload. Otherwise returns null. Clients often send an empty line after the pattern, which is not a command.
-    /// </summary>
-    public static (string Commands, string End)? Payload(string line)
-    {
-        int at = line.LastIndexOf(' ');
-        if (at >= 0 && line.AsSpan(at) is [' ', '<', '<', .. { Length: <= MaxPattern } end])
-        {
-            return (line[..at], end.ToString());
-        }
-
-        return null;
-    }
-
-    /// <summary>Splits commands at ';' and words at blanks. A backslash escapes the next character.</summary>
-    public static IReadOnlyList<string[]> Split(string line)
-    {
-        var commands = new List<string[]>();
-        var words = new List<string>();
-        var word = new StringBuilder();
-        bool has = false;
-        void EndWord()
-        {
-            if (has)
-            {
-                words.Add(word.ToString());
-                word.Clear();
-                has = false;
-            }
-        }
-
-        for (int i = 0; i < line.Length; i++)
-        {
-            char c = line[i];
-            if (c == '\\' && i + 1 < line.Length)
-            {
-                word.Append(line[++i]);
-                has = true;
-            }
-            else if (c is ' ' or '\t')
-            {
-                EndWord();
-            }
-            else if (c == ';')
-            {
-                EndWord();
-                commands.Add([.. words]);
-                words.Clear();
-            }
-            else
-            {
-                word.Append(c);
-                has = true;
-            }
-        }
-
-        EndWord();
-        if (words.Count > 0 || commands.Count == 0)
-        {
-            commands.Add([.. words]);
-        }
-
-        return commands;
     }
 }

@@ -4,6 +4,7 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
+using Buoy.Balancer.Stats;
 
 namespace Buoy.Balancer.Control.Cli;
 
@@ -16,6 +17,12 @@ internal static class CliSessions
     /// How long the control thread waits for the shards, ms: they answer within an iteration of their loop.
     /// </summary>
     private const int TimeoutMs = 1000;
+
+    /// <summary>HAProxy lists the session that asks too.</summary>
+    private const string OwnSession =
+        "0x1: proto=unix_stream src=unix:1 fe=GLOBAL be=<NONE> srv=<none> ts=00 epoch=0 age=0s calls=1 rate=0 "
+        + "cpu=0 lat=0 rq[f=0h,i=0,an=00h,rx=,wx=,ax=] rp[f=0h,i=0,an=00h,rx=,wx=,ax=] scf=[8,0h,fd=-1] "
+        + "scb=[8,0h,fd=-1] exp= rc=0 c_exp=\n";
 
     /// <summary><c>show sess [ID | all]</c> prints one line per stream or, with an argument, all details.</summary>
     public static CliReply Show(CliContext c, string[] words)
@@ -34,37 +41,19 @@ internal static class CliSessions
         }
 
         var sessions = Ask(c).Where(x => filters.TrueForAll(passes => passes(x)));
-        var s = new StringBuilder();
-        if (id is not null || which == "all")
+        if (id is null && which != "all")
         {
-            foreach (var one in sessions.Where(x => id is null || x.Id == id))
-            {
-                Detail(s, c, one);
-            }
-
-            if (s.Length == 0 && id is not null)
-            {
-                return CliReply.Error("Session not found.");
-            }
-
-            return new CliReply(s.ToString());
+            string tail = filters.Count > 0 ? "" : OwnSession;
+            return CliReply.Of(Listing.Of("", sessions, (text, one) => Line(text, c, one), tail));
         }
 
-        foreach (var one in sessions)
+        sessions = sessions.Where(x => id is null || x.Id == id);
+        if (id is not null && !sessions.Any())
         {
-            Line(s, c, one);
+            return CliReply.Error("Session not found.");
         }
 
-        if (filters.Count > 0)
-        {
-            return new CliReply(s.ToString());
-        }
-
-        s.Append(
-            "0x1: proto=unix_stream src=unix:1 fe=GLOBAL be=<NONE> srv=<none> ts=00 epoch=0 age=0s calls=1 rate=0 ")
-            .Append("cpu=0 lat=0 rq[f=0h,i=0,an=00h,rx=,wx=,ax=] rp[f=0h,i=0,an=00h,rx=,wx=,ax=] scf=[8,0h,fd=-1] ")
-            .Append("scb=[8,0h,fd=-1] exp= rc=0 c_exp=\n");
-        return new CliReply(s.ToString());
+        return CliReply.Of(Listing.Of("", sessions, (text, one) => Detail(text, c, one)));
     }
 
     /// <summary>

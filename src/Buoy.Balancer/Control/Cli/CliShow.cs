@@ -89,103 +89,71 @@ internal static class CliShow
             rest.RemoveRange(0, 3);
         }
 
-        bool up = rest.Contains("up");
-        bool noMaintenance = rest.Contains("no-maint");
-        bool json = rest.Contains("json");
-        bool typed = rest.Contains("typed");
-        var s = new StringBuilder();
-        if (json)
+        var filter = new ServerFilter(rest.Contains("up"), rest.Contains("no-maint"));
+        var rows = c.Plane.Cli.Rows(EventLoop.Now, c.Session.Granted >= CliLevel.Operator, only)
+            .Where(r => IsAskedFor(r, type, sid) && filter.Shows(r));
+        if (filter.HidesAny)
         {
-            s.Append('[');
-        }
-        else if (!typed)
-        {
-            s.Append(StatFormats.CsvHeader());
+            rows = rows.Select(r => WithServerCount(r, c.Plane.Proxies[r.Proxy.Index]));
         }
 
-        foreach (var r in c.Plane.Cli.Rows(EventLoop.Now, c.Session.Granted >= CliLevel.Operator))
+        if (rest.Contains("json"))
         {
-            int bit =
-                r.Type switch { StatObject.Frontend => 1, StatObject.Backend => 2, StatObject.Listener => 8, _ => 4 };
-            bool isOtherProxy = only is not null && r.Proxy.Index != only.Config.Index;
-            bool isOtherType = type >= 0 && (type & bit) == 0;
-            bool isOtherId = sid >= 0 && r.Type is StatObject.Server or StatObject.Listener && r.Id != sid;
-            if (isOtherProxy || isOtherType || isOtherId)
-            {
-                continue;
-            }
-
-            string status = r["status"] ?? "";
-            bool isDown = status.StartsWith("DOWN", StringComparison.Ordinal);
-            bool isInMaintenance = status.StartsWith("MAINT", StringComparison.Ordinal);
-            bool isFilteredOut = (up && (isDown || isInMaintenance)) || (noMaintenance && isInMaintenance);
-            if (r.Type == StatObject.Server && isFilteredOut)
-            {
-                continue;
-            }
-
-            if (r.Type == StatObject.Backend && (up || noMaintenance))
-            {
-                // Some servers are hidden, so the backend's row shows how many of all its servers are up.
-                var p = c.Plane.Proxies[r.Proxy.Index];
-                r["status"] = FormattableString.Invariant($"{status} ({p.Active + p.Backups}/{p.Servers.Count})");
-            }
-
-            if (json)
-            {
-                s.Append(s.Length > 1 ? "," : "");
-                StatFormats.Json(s, r);
-            }
-            else if (typed)
-            {
-                StatFormats.Typed(s, r, rest.Contains("desc"));
-            }
-            else
-            {
-                StatFormats.Csv(s, r);
-            }
+            return CliReply.Of(StatFormats.Json(rows, "\n"));
         }
 
-        return new CliReply("") { Long = s.Append(json ? "]\n" : "") };
+        return CliReply.Of(
+            rest.Contains("typed") ? StatFormats.Typed(rows, rest.Contains("desc")) : StatFormats.Csv(rows));
+    }
+
+    /// <param name="types">A mask of kinds of rows, or -1 for all.</param>
+    /// <param name="id">That of a server or listener, or -1 for all.</param>
+    private static bool IsAskedFor(StatRow r, int types, int id)
+    {
+        int bit = r.Type switch { StatObject.Frontend => 1, StatObject.Backend => 2, StatObject.Listener => 8, _ => 4 };
+        bool isOtherType = types >= 0 && (types & bit) == 0;
+        bool isOtherId = id >= 0 && r.Type is StatObject.Server or StatObject.Listener && r.Id != id;
+        return !isOtherType && !isOtherId;
+    }
+
+    /// <summary>Some servers are hidden, so a backend's row shows how many of all its servers are up.</summary>
+    private static StatRow WithServerCount(StatRow r, ProxyRuntime p)
+    {
+        if (r.Type == StatObject.Backend)
+        {
+            r["status"] = $"{r["status"]} ({p.Active + p.Backups}/{p.Servers.Count})";
+        }
+
+        return r;
     }
 
     public static CliReply ServersState(CliContext c, string[] words)
     {
+        const string Head = "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state " +
+            "srv_uweight srv_iweight srv_time_since_last_change srv_check_status srv_check_result srv_check_health " +
+            "srv_check_state srv_agent_state bk_f_forced_id srv_f_forced_id srv_fqdn srv_port srvrecord srv_use_ssl " +
+            "srv_check_port srv_check_addr srv_agent_addr srv_agent_port\n";
         if (!Backends(c, words, out var backends))
         {
             return CliReply.Error("Can't find backend.");
         }
 
-        var s = new StringBuilder("1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state " +
-            "srv_uweight srv_iweight srv_time_since_last_change srv_check_status srv_check_result srv_check_health " +
-            "srv_check_state srv_agent_state bk_f_forced_id srv_f_forced_id srv_fqdn srv_port srvrecord srv_use_ssl " +
-            "srv_check_port srv_check_addr srv_agent_addr srv_agent_port\n");
-        long now = EventLoop.Now;
-        foreach (var v in backends.SelectMany(b => b.Servers))
-        {
-            var h = v.Health;
-            int check = CheckStateFlags(v);
-            var agentAddress = v.Agent?.Address ?? v.Config.AgentSettings.Address;
-            int agent = AgentStateFlags(v);
-            s.Append(
-                FormattableString.Invariant(
-                    $"{v.Backend.Config.Id} {v.Backend.Config.Name} {v.Config.Id} {v.Config.Name} "));
-            s.Append(
-                FormattableString.Invariant(
-                    $"{v.Address?.ToString() ?? "-"} {(int)h.State} {(int)h.Admin} {v.UserWeight} "));
-            s.Append(
-                FormattableString.Invariant($"{v.Config.Weight} {(now - h.LastChange) / 1000} {(int)v.CheckStatus} "));
-            s.Append(
-                FormattableString.Invariant(
-                    $"{(int)v.CheckResult} {h.Health} {check} {agent} {(v.Backend.Config.ForcedId ? 1 : 0)} "));
-            s.Append(FormattableString.Invariant(
-                $"{(v.Config.ForcedId ? 1 : 0)} {v.Fqdn ?? "-"} {v.Port} {v.Service ?? "-"} 0 "));
-            s.Append(FormattableString.Invariant($"{v.CheckPort} {v.CheckAddress?.ToString() ?? "-"} "));
-            s.Append(FormattableString.Invariant(
-                $"{(agentAddress?.ToString() ?? "-")} {v.Agent?.Port ?? v.Config.AgentSettings.Port}\n"));
-        }
+        return CliReply.Of(Listing.Of(Head, backends.SelectMany(static b => b.Servers), AppendState));
+    }
 
-        return new CliReply(s.ToString());
+    private static void AppendState(StringBuilder s, ServerRuntime v)
+    {
+        var invariant = CultureInfo.InvariantCulture;
+        var h = v.Health;
+        var agentAddress = v.Agent?.Address ?? v.Config.AgentSettings.Address;
+        s.Append(invariant, $"{v.Backend.Config.Id} {v.Backend.Config.Name} {v.Config.Id} {v.Config.Name} ");
+        s.Append(invariant, $"{v.Address?.ToString() ?? "-"} {(int)h.State} {(int)h.Admin} {v.UserWeight} ");
+        s.Append(invariant, $"{v.Config.Weight} {(EventLoop.Now - h.LastChange) / 1000} {(int)v.CheckStatus} ");
+        s.Append(invariant, $"{(int)v.CheckResult} {h.Health} {CheckStateFlags(v)} {AgentStateFlags(v)} ");
+        s.Append(invariant, $"{(v.Backend.Config.ForcedId ? 1 : 0)} {(v.Config.ForcedId ? 1 : 0)} ");
+        s.Append(invariant, $"{v.Fqdn ?? "-"} {v.Port} {v.Service ?? "-"} 0 ");
+        s.Append(invariant, $"{v.CheckPort} {v.CheckAddress?.ToString() ?? "-"} ");
+        s.Append(invariant, $"{agentAddress?.ToString() ?? "-"} {v.Agent?.Port ?? v.Config.AgentSettings.Port}\n");
     }
 
     /// <summary>Returns the value of the column <c>srv_check_state</c>.</summary>
@@ -222,30 +190,28 @@ internal static class CliShow
             return CliReply.Error("Can't find backend.");
         }
 
-        var k = c.Plane.State.Counters;
-        int shards = c.Plane.State.Shards;
-        var s = new StringBuilder(FormattableString.Invariant(
-            $"# bkname/svname bkid/svid addr port - purge_delay used_cur used_max need_est unsafe_nb safe_nb ") +
-            FormattableString.Invariant($"idle_lim idle_cur idle_per_thr[{shards}]\n"));
-        foreach (var v in backends.SelectMany(b => b.Servers))
-        {
-            int e = k.Server(v.Config.Index);
-            long used = k.Sum(e, Counter.SessionsCurrent), idle = k.Sum(e, Counter.IdleConnections);
-            long max = Math.Max(Math.Max(v.SessionsMax, used), v.CheckEnabled ? 1 : 0);
-            long proven = k.Sum(e, Counter.ProvenConnections);
-            s.Append(
-                FormattableString.Invariant(
-                    $"{v.FullName} {v.Backend.Config.Id}/{v.Config.Id} {v.Address?.ToString() ?? "-"} {v.Port} "));
-            s.Append(FormattableString.Invariant($"- 5000 {used} {max} {max} {idle - proven} {proven} -1 {idle}"));
-            for (int i = 0; i < shards; i++)
-            {
-                s.Append(' ').Append(Idle(k, i, e));
-            }
+        string head = "# bkname/svname bkid/svid addr port - purge_delay used_cur used_max need_est unsafe_nb safe_nb "
+            + $"idle_lim idle_cur idle_per_thr[{c.Plane.State.Shards}]\n";
+        var servers = backends.SelectMany(static b => b.Servers);
+        return CliReply.Of(Listing.Of(head, servers, (s, v) => AppendConnections(s, v, c.Plane.State)));
+    }
 
-            s.Append('\n');
+    private static void AppendConnections(StringBuilder s, ServerRuntime v, BalancerState state)
+    {
+        var invariant = CultureInfo.InvariantCulture;
+        var k = state.Counters;
+        int e = k.Server(v.Config.Index);
+        long used = k.Sum(e, Counter.SessionsCurrent), idle = k.Sum(e, Counter.IdleConnections);
+        long max = Math.Max(Math.Max(v.SessionsMax, used), v.CheckEnabled ? 1 : 0);
+        long proven = k.Sum(e, Counter.ProvenConnections);
+        s.Append(invariant, $"{v.FullName} {v.Backend.Config.Id}/{v.Config.Id} {v.Address?.ToString() ?? "-"} ");
+        s.Append(invariant, $"{v.Port} - 5000 {used} {max} {max} {idle - proven} {proven} -1 {idle}");
+        for (int i = 0; i < state.Shards; i++)
+        {
+            s.Append(' ').Append(Idle(k, i, e));
         }
 
-        return new CliReply(s.ToString());
+        s.Append('\n');
     }
 
     public static CliReply Resolvers(CliContext c, string[] words)

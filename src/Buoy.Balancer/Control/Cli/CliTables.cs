@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Stats;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
 
@@ -62,15 +63,13 @@ internal static class CliTables
             return CliReply.Error(error);
         }
 
-        return CliReply.Done with { Slices = List(table, filters) };
+        return CliReply.Of(new(text => List(table, filters, text)));
     }
 
     /// <summary>Collects and sorts the keys, and then prints each entry as it is when its turn comes.</summary>
-    private static IEnumerator<StringBuilder> List(StickTable table, CliTableFilters filters)
+    private static IEnumerable<ListingStep> List(StickTable table, CliTableFilters filters, StringBuilder text)
     {
-        const int sliceChars = 32 << 10;
         var keys = new SortedKeys();
-        var text = new StringBuilder();
         for (var walk = new StickWalk([table]); !walk.IsOver;)
         {
             long now = EventLoop.Now;
@@ -82,7 +81,7 @@ internal static class CliTables
                 }
             }, static () => true);
             keys.SortSome();
-            yield return text;
+            yield return ListingStep.Pause;
         }
 
         var printer = new Printer(table, filters, text.Append(HeaderLine(table)));
@@ -90,14 +89,8 @@ internal static class CliTables
         foreach (var key in keys.Drain())
         {
             _ = table.Peek(key.Span, EventLoop.Now, ref printer);
-            if (++looked % StickWalk.Slice == 0 || text.Length >= sliceChars)
-            {
-                yield return text;
-                text.Clear();
-            }
+            yield return ++looked % StickWalk.Slice == 0 ? ListingStep.Pause : ListingStep.Row;
         }
-
-        yield return text;
     }
 
     public static CliReply Clear(CliContext context, string[] words)

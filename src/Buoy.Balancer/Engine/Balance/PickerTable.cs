@@ -19,13 +19,13 @@ internal sealed class PickerTable(BalancerState state, IServerLoad load)
     /// </summary>
     public ServerPicker?[] Current => _current;
 
-    /// <summary>Reads the servers' slots, and replaces the pickers whose servers or weights differ.</summary>
-    public void Refresh()
+    /// <summary>Reads these backends' slots, and replaces the pickers whose servers or weights differ.</summary>
+    public void Refresh(int[] backends)
     {
         lock (_building)
         {
             ServerPicker?[] next = [.. _current];
-            for (int i = 0; i < next.Length; i++)
+            foreach (int i in backends)
             {
                 if (next[i] is { } old && old.Next(state.Config.Proxies[i], state.Servers, _scratch) is { } picker)
                 {

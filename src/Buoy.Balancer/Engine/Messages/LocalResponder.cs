@@ -3,6 +3,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Engine.RuleStages;
 using Buoy.Balancer.Engine.Streams;
+using Buoy.Balancer.Filters;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Http;
@@ -40,6 +41,17 @@ internal sealed unsafe class LocalResponder<TPoller>(
     private sealed record Pending(LocalRequest Request)
     {
         public int Filled { get; set; }
+
+        /// <summary>The response has begun, and further parts follow.</summary>
+        public bool HasMore { get; set; }
+
+        /// <summary>It is called when the client has taken the last part.</summary>
+        public Action? AskForMore { get; set; }
+
+        /// <summary>Null unless the response is compressed.</summary>
+        public BodyFilters? Filters { get; set; }
+
+        public bool IsChunked { get; set; }
     }
 
     /// <summary>Starts on a request whose headers are in the scratch buffer.</summary>
@@ -109,7 +121,7 @@ internal sealed unsafe class LocalResponder<TPoller>(
         {
             return _wire.Flush(&c->Client) switch
             {
-                SendResult.Sent => Next.Answered,
+                SendResult.Sent => AfterPart(c),
                 SendResult.Gone => Next.ClientGone,
                 _ => Next.Wait,
             };
@@ -153,13 +165,9 @@ internal sealed unsafe class LocalResponder<TPoller>(
     {
         int index = c->Client.Index;
         int generation = c->Client.Generation;
-        var local = _plane.Local!;
         var mailbox = _plane.Mailboxes[_shard.Id];
-        ThreadPool.UnsafeQueueUserWorkItem(
-            _ => local.Respond(
-                request,
-                (bytes, close) => mailbox.Post(new Command(CommandKind.Reply, index, generation, close, bytes))),
-            null);
+        _plane.Local!.Respond(
+            request, reply => mailbox.Post(new Command(CommandKind.Reply, index, generation, Payload: reply)));
     }
 
     /// <summary>Returns the stream that still waits for its response, or null if it is gone.</summary>
@@ -169,7 +177,7 @@ internal sealed unsafe class LocalResponder<TPoller>(
         bool isSameClient =
             c->Client.Kind == LinkKind.Client && c->Client.Generation == generation && !c->Client.Has(LinkFlags.Dead);
         bool awaitsResponse =
-            c->State == StreamState.Local && !c->Has(StreamFlags.Answered) && c->Client.Mode != InMode.Collect;
+            c->State == StreamState.Local && _pending.ContainsKey(index) && c->Client.Mode != InMode.Collect;
         if (!isSameClient || !awaitsResponse)
         {
             return null;
@@ -178,15 +186,63 @@ internal sealed unsafe class LocalResponder<TPoller>(
         return c;
     }
 
-    public Outcome Send(Stream* c, byte[] reply, bool close)
+    /// <summary>Sends the response, or its next part.</summary>
+    public Outcome Send(Stream* c, LocalReply reply)
     {
-        _pending.Remove(c->Client.Index);
-        if (_streams.Of(c) is { } st && !RunAfter(c, st, ref reply))
+        var pending = _pending[c->Client.Index];
+        bool isFirst = !pending.HasMore;
+        pending.HasMore = reply.AskForMore is not null;
+        pending.AskForMore = reply.AskForMore;
+        if (!pending.HasMore)
         {
+            _pending.Remove(c->Client.Index);
+        }
+
+        var bytes = reply.Bytes.Span;
+        if (!isFirst)
+        {
+            bytes = Encode(c, pending, bytes);
+            CountOut(c, bytes.Length);
+        }
+        else if (!BeginResponse(c, pending, reply.Close, ref bytes))
+        {
+            _pending.Remove(c->Client.Index);
             return Outcome.Fail(500, 'P', 'R');
         }
 
-        if (reply.Length > 12 && int.TryParse(reply.AsSpan(9, 3), out int status))
+        fixed (byte* p = bytes)
+        {
+            return _wire.Send(&c->Client, p, bytes.Length) ? AfterPart(c) : Next.ClientGone;
+        }
+    }
+
+    /// <summary>Asks for the next part once the client has taken the last, so a slow client costs no memory.</summary>
+    private Next AfterPart(Stream* c)
+    {
+        if (!_pending.TryGetValue(c->Client.Index, out var pending))
+        {
+            return Next.Answered;
+        }
+
+        if (c->Client.OutLength == 0)
+        {
+            pending.AskForMore?.Invoke();
+            pending.AskForMore = null;
+        }
+
+        _deadlines.Arm(c);
+        return Next.Wait;
+    }
+
+    /// <summary>Counts the response, and lets the rules change its first part. Returns false if one fails.</summary>
+    private bool BeginResponse(Stream* c, Pending pending, bool close, ref ReadOnlySpan<byte> reply)
+    {
+        if (_streams.Of(c) is { } st && !RunAfter(c, st, pending, ref reply))
+        {
+            return false;
+        }
+
+        if (reply.Length > 12 && int.TryParse(reply.Slice(9, 3), out int status))
         {
             c->Status = (short)status;
             CountStatus(c, status);
@@ -204,46 +260,54 @@ internal sealed unsafe class LocalResponder<TPoller>(
         c->QueueAt = c->RequestAt;
         c->ResponseAt = _shard.Now;
         CountOwn(c, reply);
-        fixed (byte* p = reply)
-        {
-            if (_wire.Send(&c->Client, p, reply.Length))
-            {
-                return Next.Answered;
-            }
+        return true;
+    }
 
-            return Next.ClientGone;
+    private static ReadOnlySpan<byte> Encode(Stream* c, Pending pending, ReadOnlySpan<byte> body)
+    {
+        if (pending.Filters is not { Encoder: { } encoder } filters)
+        {
+            return body;
         }
+
+        var output = filters.Take(body, last: !pending.HasMore, pending.IsChunked);
+        if (!pending.HasMore)
+        {
+            CountCompression(c->FrontendCounters, encoder.Algorithm, encoder.Taken, encoder.Given);
+        }
+
+        return output;
     }
 
     /// <summary>
     /// Adds "connection: close". Without it, the client would send its next request into the closing connection.
     /// </summary>
-    private static byte[] WithCloseField(byte[] reply)
+    private static ReadOnlySpan<byte> WithCloseField(ReadOnlySpan<byte> reply)
     {
-        int end = reply.AsSpan().IndexOf("\r\n\r\n"u8);
-        if (end < 0 || reply.AsSpan(0, end).IndexOf("connection: close"u8) >= 0)
+        int end = reply.IndexOf("\r\n\r\n"u8);
+        if (end < 0 || reply[..end].IndexOf("connection: close"u8) >= 0)
         {
             return reply;
         }
 
-        return [.. reply.AsSpan(0, end), .. "\r\nconnection: close"u8, .. reply.AsSpan(end)];
+        return (byte[])[.. reply[..end], .. "\r\nconnection: close"u8, .. reply[end..]];
     }
 
     /// <summary>
     /// Applies <c>http-after-response</c> rules and compression to a built-in page. Returns false if a rule fails.
     /// </summary>
-    private bool RunAfter(Stream* c, StreamRules st, ref byte[] reply)
+    private bool RunAfter(Stream* c, StreamRules st, Pending pending, ref ReadOnlySpan<byte> reply)
     {
         bool wanted = st.Compression != Filters.CompressionAlgorithm.None
             || _config.Proxies[c->Frontend].Rules is { AfterResponse.Length: > 0 }
             || (c->Backend >= 0 && _config.Proxies[c->Backend].Rules is { AfterResponse.Length: > 0 });
-        int length = reply.AsSpan().IndexOf("\r\n\r\n"u8) + 4;
+        int length = reply.IndexOf("\r\n\r\n"u8) + 4;
         if (!wanted || length < 4 || length > _work.HeadLimit)
         {
             return true;
         }
 
-        reply.AsSpan(0, length).CopyTo(new Span<byte>(_scratch, _work.ScratchSize));
+        reply[..length].CopyTo(new Span<byte>(_scratch, _work.ScratchSize));
         if (_head.ParseResponse(_scratch, length) != ParseResult.Complete)
         {
             return true;
@@ -257,18 +321,20 @@ internal sealed unsafe class LocalResponder<TPoller>(
             return false;
         }
 
-        var body = _filters.EncodePage(c, run, st, reply.AsSpan(length));
+        pending.IsChunked = run.Scope.Response.Find("transfer-encoding"u8) >= 0;
+        pending.Filters = reply.Length > length ? _filters.BeginPage(run, st) : null;
+        var body = Encode(c, pending, reply[length..]);
         var w = new HeaderWriter(_headOut);
         HeaderRewriter.WriteResponse(ref w, run.Scope.Response, hopByHop: true);
         w.End();
-        reply = [.. new ReadOnlySpan<byte>(_headOut, w.Length), .. body];
+        reply = (byte[])[.. new ReadOnlySpan<byte>(_headOut, w.Length), .. body];
         return true;
     }
 
     /// <summary>A client left.</summary>
     public void Forget(Stream* c)
     {
-        if (c->State == StreamState.Local)
+        if (_pending.Count > 0)
         {
             _pending.Remove(c->Client.Index);
         }

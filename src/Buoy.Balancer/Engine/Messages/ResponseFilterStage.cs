@@ -109,20 +109,17 @@ internal sealed unsafe class ResponseFilterStage(ShardContext shard, RuleStreams
         MarkLinks(c, st);
     }
 
-    /// <summary>The body of a built-in page as it is sent. Adapts the headers if it is compressed.</summary>
-    public ReadOnlySpan<byte> EncodePage(Stream* c, RuleRun run, StreamRules st, ReadOnlySpan<byte> body)
+    /// <summary>Returns the filters that compress a built-in page, and changes its headers. Null if it stays.</summary>
+    public BodyFilters? BeginPage(RuleRun run, StreamRules st)
     {
-        bool chunked = run.Scope.Response.Find("transfer-encoding"u8) >= 0;
-        if (body.IsEmpty || st.Compression == CompressionAlgorithm.None
+        if (st.Compression == CompressionAlgorithm.None
             || !CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!))
         {
-            return body;
+            return null;
         }
 
         st.Compressed = true;
-        var output = AtOnce.Compress(st.Compression, Encoded).Take(body, last: true, chunked);
-        CountCompression(c->FrontendCounters, st.Compression, AtOnce.Encoder!.Taken, output.Length);
-        return output;
+        return new BodyFilters().Compress(st.Compression, Encoded);
     }
 
     /// <summary>Called when a body that is delimited by its connection's close is complete.</summary>

@@ -437,9 +437,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>Closes the idle connections of servers that take no more streams.</summary>
     public void CloseUnused()
     {
-        for (int server = 0; server < _idle.Length; server++)
+        // Most servers of a large site have no idle connection, and the search skips those many at a time.
+        for (int server = 0; _idle.AsSpan(server).IndexOfAnyExcept(0) is >= 0 and int skipped; server++)
         {
-            if (_idle[server] != 0 && Volatile.Read(ref _servers[server].Eligible) == 0)
+            server += skipped;
+            if (Volatile.Read(ref _servers[server].Eligible) == 0)
             {
                 CloseOf(server);
             }

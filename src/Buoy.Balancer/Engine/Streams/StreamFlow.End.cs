@@ -178,9 +178,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         return int.MinValue;
     }
 
-    public void ServeAllQueues()
+    public void ServeQueues(int[] backends)
     {
-        for (int i = 0; i < _config.Proxies.Count; i++)
+        foreach (int i in backends)
         {
             while (true)
             {

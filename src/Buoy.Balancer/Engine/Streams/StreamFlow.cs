@@ -468,12 +468,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     }
 
     /// <summary>Called when a response that the balancer generates itself is ready.</summary>
-    public void OnLocalReply(int index, int generation, byte[] reply, bool close)
+    public void OnLocalReply(int index, int generation, LocalReply reply)
     {
         var c = _local.Asker(index, generation);
         if (c != null)
         {
-            Follow(c, _local.Send(c, reply, close));
+            Follow(c, _local.Send(c, reply));
         }
     }
 
