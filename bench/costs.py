@@ -57,8 +57,6 @@ def main() -> int:
     names = [name for name in CASES if name in (options.cases or CASES)]
     # Releases are built outside the sandboxes, which have no network.
     programs = {OURS: PROGRAM, BEFORE: (options.before or stack.release(stack.RELEASES[-1])).resolve()}
-    if "rest" in names:
-        stack.release(pair.RELEASE_AT_REST)
     failures = measure(names, programs, options.rounds)
     sys.stderr.writelines(failures)
     return int(bool(failures))

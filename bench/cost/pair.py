@@ -9,13 +9,11 @@ from lab import stack
 from lab.machine import Machine
 from lab.sandbox import LIBC, checked
 from lab.scale import load
-from lab.scale.site import BESIDE, SERVER_PORT, SERVERS, TCP, Cluster, Site, cpu_seconds
+from lab.scale.site import BESIDE, SERVER_PORT, SERVERS, TCP, Cluster, Site, cpu_seconds, own_megabytes
 from lab.system import Failure, sh
 
-from .results import RIVAL, Row, Setup, Values, ratios
+from .results import RIVAL, Row, Setup, Values
 
-# The last one without the survey of processes.
-RELEASE_AT_REST, AT_REST = "fd56a343", "0.6.0"
 CONFIG_DIRECTORY, STATE = Path(stack.HAPROXY_CFG).parent, "/var/lib/buoy"
 # Linux's default for vm.dirty_expire_centisecs, in seconds.
 WRITEBACK = 30
@@ -45,13 +43,13 @@ def percents(nodes: dict[str, list[Machine]], rounds: int) -> Values:
 
 
 def rest(setup: Setup) -> list[Row]:
-    clusters = pairs(setup.programs | {AT_REST: stack.release(RELEASE_AT_REST)})
+    clusters = pairs(setup.programs)
     for cluster in clusters.values():
         cluster.active.enable("others", "for _ in $(seq 600); do sleep 3600 & done; wait")
     found = percents({name: [cluster.active] for name, cluster in clusters.items()}, setup.rounds)
     title = "a node at rest beside 600 processes"
-    to_release = {name: ratios(found[name], found[AT_REST]) for name in setup.programs}
-    return [Row(f"{title}, % of a core", found), Row(f"{title}, to {AT_REST}", to_release, False)]
+    memory: Values = {name: [own_megabytes(cluster.active)] for name, cluster in clusters.items()}
+    return [Row(f"{title}, % of a core", found), Row(f"{title}, its own MB", memory)]
 
 
 def site(setup: Setup) -> list[Row]:
