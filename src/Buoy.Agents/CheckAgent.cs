@@ -230,7 +230,8 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
     private void Update(AgentRequest request, string name, string value, long dampenMs, bool isFirst, Action<bool> done)
     {
-        string[] update = dampenMs == 0 ? ["--update"] : ["--delay", $"{(isFirst ? 0 : dampenMs)}ms", "--update-both"];
+        long delayMs = isFirst ? 0 : dampenMs;
+        string[] update = dampenMs == 0 ? ["--update"] : ["--delay", $"{delayMs}ms", "--update-both"];
         _ = ProgramRunner.Run(
             loop, options, request, Path.Combine(options.ToolDirectory ?? "/usr/sbin", "attrd_updater"),
             ["--name", name, .. update, value], AgentEnvironment.Inherited(),
