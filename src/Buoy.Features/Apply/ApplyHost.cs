@@ -5,6 +5,7 @@ using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Replication;
 
@@ -203,9 +204,17 @@ internal sealed class ApplyHost
             HasActiveNode = HasActiveNode(),
             IsOtherOpen = IsOtherOpen(),
             Served = served is null ? null : new(
-                _services.Trees.Pointers[_name]?.Commit ?? 0, served.Files.Version, served.Files.Content, served.Name),
+                _services.Trees.Pointers[_name]?.Commit ?? 0, served.Files.Version, served.Files.Content, served.Name,
+                path => DigestOf(served.Files[path])),
         };
     }
+
+    private static string? DigestOf(TreeEntry? entry) => entry switch
+    {
+        null or { Kind: TreeKind.Absent } => "",
+        { Kind: TreeKind.File, IsOwn: false } => entry.Source,
+        _ => null,
+    };
 
     /// <summary>An operator who applies sees a mistake or a question. Nobody may see those of a reload.</summary>
     private static bool IsNews(Refusal refusal) =>

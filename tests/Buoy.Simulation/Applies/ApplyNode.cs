@@ -97,7 +97,7 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
             IsCatchingUp = Hub.IsCatchingUp,
             HasQuorum = world.MayServe(this),
             MayServe = world.MayServe(this),
-            Served = IsActive ? new(_installed, Tree, Tree, Tree) : null,
+            Served = IsActive ? new(_installed, Tree, Tree, Tree, path => ApplyWorld.FilesOf(Tree)[path]) : null,
         };
     }
 

@@ -263,7 +263,7 @@ internal sealed class ApplyJudge(uint self)
         var served = facts.Served!;
         var history = head.History with
         {
-            Marks = [.. head.History.Marks.Where(mark => mark.Commit <= served.Commit)],
+            Marks = [.. head.History.Marks.Where(served.Has)],
             Conflicts = [.. facts.Conflicts],
         };
         var trees = new Dictionary<string, string> { [facts.NameOf(self)] = served.Tree };

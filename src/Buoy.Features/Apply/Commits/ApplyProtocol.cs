@@ -8,7 +8,14 @@ internal sealed record NodeResult(uint Id, string Name, InstallResult? Result);
 
 /// <summary>What a node's active balancer serves.</summary>
 /// <param name="Commit">The id of the commit that the node has installed last.</param>
-internal sealed record ServedFiles(long Commit, string Version, string Content, string Tree);
+/// <param name="DigestOf">Gives a file's digest: empty if it is absent, and null if it is the node's own.</param>
+internal sealed record ServedFiles(
+    long Commit, string Version, string Content, string Tree, Func<string, string?> DigestOf)
+{
+    /// <summary>An earlier id proves nothing, because the change may be one of another partition.</summary>
+    public bool Has(FileMark mark) =>
+        mark.Commit <= Commit && (mark.IsTakenBack || (DigestOf(mark.Path) ?? mark.Digest) == mark.Digest);
+}
 
 /// <summary>What one node knows of the commits of one resource at this moment.</summary>
 /// <param name="Commits">The last one of each node.</param>
