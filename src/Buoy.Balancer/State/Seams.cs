@@ -254,7 +254,7 @@ public sealed record LocalRequest(
 /// <summary>A response to a <see cref="LocalRequest"/>, or a part of it. The first part has all headers.</summary>
 /// <param name="Bytes">They are valid until <paramref name="AskForMore"/> is called.</param>
 /// <param name="Close">The connection is to be closed after the response.</param>
-/// <param name="AskForMore">Null in the last part. Any thread may call it, once, and the next part then follows.</param>
+/// <param name="AskForMore">Null in the last part. Any thread may call it once, for the next part.</param>
 public sealed record LocalReply(ReadOnlyMemory<byte> Bytes, bool Close, Action? AskForMore = null);
 
 /// <summary>

@@ -190,7 +190,7 @@ internal sealed class ApplyInvariants(ApplyWorld world)
         /// <summary>The edits that it has read from the disk.</summary>
         public List<string> Contents { get; set; } = [];
 
-        /// <summary>What its node knew at the verdict. The next commit may begin before the command has ended.</summary>
+        /// <summary>What its node knew at the verdict. The next commit may begin before its end.</summary>
         public ApplyFacts? Judged { get; set; }
 
         public string Text { get; set; } = "";
