@@ -377,7 +377,8 @@ internal sealed class ApplyHost
         }
 
         // No client and no probe has judged a commit that was made while no node served.
-        if (current is { IsGood: false, FirstServed: null, How: not RevisionCause.Restart } && current.Id == _unserved)
+        bool isUnjudged = current is { IsGood: false, WasSuspect: false, Probes: ProbeVerdict.Untested };
+        if (isUnjudged && current is { FirstServed: null, How: not RevisionCause.Restart } && current.Id == _unserved)
         {
             current = current with { FirstServed = DateTimeOffset.UtcNow };
             _log.Publish(current);
