@@ -70,7 +70,19 @@ internal sealed partial class SimulatedBalancer : IDataPlane
     public int Sent { get; private set; }
 
     public string Run(string line, string? payload = null) =>
-        On(plane => CliCommands.Run(plane.Cli.Context(payload), line.Split(' ')).Text);
+        On(plane => TextOf(CliCommands.Run(plane.Cli.Context(payload), line.Split(' '))));
+
+    private static string TextOf(CliReply reply)
+    {
+        var listed = new System.Buffers.ArrayBufferWriter<byte>();
+        bool hasMore = reply.Listing is not null;
+        while (hasMore)
+        {
+            hasMore = reply.Listing!.WriteSlice(listed);
+        }
+
+        return reply.Text + System.Text.Encoding.Latin1.GetString(listed.WrittenSpan);
+    }
 
     public void RunAll(IEnumerable<string> lines) =>
         Assert.Equal("", On(plane => string.Concat(lines.Select(line => plane.Cli.Run(line.Split(' ')).Text))));
