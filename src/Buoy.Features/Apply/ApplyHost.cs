@@ -156,6 +156,18 @@ internal sealed class ApplyHost
         RateRevision(setup);
     }
 
+    /// <summary>This node still loads its disk, although there is a commit, or the first one is due.</summary>
+    public bool AwaitsFirstTree(BalancerSetup setup)
+    {
+        if (_services.Trees.Pointers[_name] is not null)
+        {
+            return false;
+        }
+
+        // Another program's balancer writes no list, and gets no commit.
+        return _log.Head is { } head ? !head.HasLapsed : HasActiveNode() && File.Exists(setup.LoadedList);
+    }
+
     /// <summary>Makes a revision of the resource's earlier name its head.</summary>
     public void Adopt(Revision revision)
     {

@@ -183,7 +183,7 @@ public sealed class ApplyCoordinatorTests
 
     [Theory]
     [InlineData(true, 20)]
-    [InlineData(false, 2010)]
+    [InlineData(false, 10_010)]
     public void Command_WithAVerdict_EndsOnlyWhenThatIsSecuredOrLate(bool isSecured, long now)
     {
         Begin(Settled, 0);
@@ -194,7 +194,8 @@ public sealed class ApplyCoordinatorTests
         Assert.Empty(effects.Concat(_coordinator.Handle(new ApplyTick(), judged, 15)).OfType<FinishRequest>());
 
         effects = _coordinator.Handle(isSecured ? new VerdictSecured(Request) : new ApplyTick(), judged, now);
-        Assert.Null(Assert.IsType<FinishRequest>(Assert.Single(effects)).End.Error);
+        Assert.Null(Assert.Single(effects.OfType<FinishRequest>()).End.Error);
+        Assert.Equal(!isSecured, effects.OfType<PrintOutput>().Any(print => print.Output.IsWarning));
         Assert.False(_coordinator.HasRequests);
     }
 

@@ -175,6 +175,15 @@ def test_renewal_on_one_node_is_served_and_never_taken_back(start):
     assert not complaint(a)
 
 
+def test_reload_on_a_standby_before_its_first_tree_is_a_commit(start):
+    """A large map keeps the standby busy with the cluster's first files."""
+    entries = "".join(f"key{n} value\n" for n in range(300_000))
+    pair = start(site() | {"v.map": "k 0\n" + entries})
+    pair.passive.write("haproxy.cfg", config(1))
+    pair.passive.buoy("reload")
+    assert [served(node) for node in pair.nodes] == ["1 0", "1 0"]
+
+
 def test_reload_overwrites_no_edit_elsewhere(start):
     pair = start(site())
     a, b = pair.active, pair.passive

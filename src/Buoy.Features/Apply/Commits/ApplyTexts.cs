@@ -12,6 +12,12 @@ internal static class ApplyTexts
     public const string Replaced = "another apply has replaced this one";
     public const string NotChecked = "the cluster's state is unknown, so the result of the apply is not checked";
 
+    public const string LacksFirstTree = "this node has not stored the cluster's first files yet, so nothing was "
+        + "committed. Try again, or see buoy status";
+
+    public const string NotSecured = "another node or this node's disk has not confirmed the result. If this node "
+        + "crashes now, the commit is judged again";
+
     public const string NotJudgedYet = "no node may serve now, so the probes judge these files when one does. If they "
         + "fail then, all nodes go back";
     public const string LacksAddress = "if a failover brings that address, use --force with buoy apply. If the file "

@@ -8,8 +8,9 @@ namespace Buoy.Features.Apply.Commits;
 /// </summary>
 internal sealed class HeldResults
 {
-    /// <summary>A node that has switched its sharing off never confirms, and a disk can hang.</summary>
-    private const int MaxWaitMs = 2000;
+    /// <summary>A dead node's loss ends the wait sooner. This limit is for one that is online and never confirms.
+    /// </summary>
+    private const int MaxWaitMs = 10_000;
 
     private readonly List<(FinishRequest Result, long Until)> _held = [];
 
@@ -27,6 +28,11 @@ internal sealed class HeldResults
         foreach (var held in _held.FindAll(held => held.Result.Id == secured || now >= held.Until))
         {
             _held.Remove(held);
+            if (held.Result.Id != secured)
+            {
+                effects.Add(new PrintOutput(held.Result.Id, new(ApplyTexts.NotSecured, true)));
+            }
+
             effects.Add(held.Result);
         }
     }

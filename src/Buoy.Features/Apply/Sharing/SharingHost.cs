@@ -7,6 +7,7 @@ using Buoy.Cluster.Controller;
 using Buoy.Cluster.Logging;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Trees;
 using Buoy.Linux;
 using Buoy.Membership;
@@ -143,7 +144,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     {
         const int Ok = 0, Failed = 1;
         var setup = Setups.Find(s => s.Name == BalancerContext.NameOf(resource));
-        if (setup is null || _services.Trees.Pointers[setup.Name] is null)
+        if (setup is null || (_services.Trees.Pointers[setup.Name] is null && !AwaitsFirstTree(setup)))
         {
             done(null);
             return;
@@ -158,6 +159,13 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _held.Follow();
         HostOf(setup.Name).Run(new() { IsReload = true, User = user }, (output, end) =>
         {
+            // A new process would load the disk, on this node alone and past all guards.
+            if (end.IsIdle && !mayBeSkipped && AwaitsFirstTree(setup))
+            {
+                done(new(resource, Failed, ApplyTexts.LacksFirstTree, ""));
+                return;
+            }
+
             if (end.IsIdle && (end.Error is null || mayBeSkipped))
             {
                 done(null);
@@ -176,6 +184,8 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             done(result with { Output = string.Concat(lines[false]), IsPostponed = end.IsPostponed });
         });
     }
+
+    private bool AwaitsFirstTree(BalancerSetup setup) => !IsOff && HostOf(setup.Name).AwaitsFirstTree(setup);
 
     public bool IsGoingBack(string balancer) =>
         !IsOff && _services.LogOf(balancer) is { AwaitsVerdict: true, Head.Run.Failure: not null };
