@@ -28,8 +28,7 @@ internal static class FilesUpgrade
         var edits = DiskEdits.Find(earlier.Builder);
         if (RingUpgrade.AskDaemon() is not { Sharing: { } sharing } ring)
         {
-            WarnOfEdits(resource, edits);
-            return null;
+            return ObstacleWhileStopped(resource, edits);
         }
 
         var differing = LoadedOtherwise(resource, sharing, earlier.Files.Digests());
@@ -92,13 +91,15 @@ internal static class FilesUpgrade
         ring.Serving is not { Count: > 0 } serving || serving.Values.Contains(ring.NodeName);
 
     /// <summary>Without a daemon nothing tells a draft from what has served.</summary>
-    private static void WarnOfEdits(string resource, List<ChangedFile> edits)
+    private static string? ObstacleWhileStopped(string resource, List<ChangedFile> edits)
     {
-        if (edits.ConvertAll(static edit => edit.Path) is [_, ..] paths)
+        if (edits.ConvertAll(static edit => edit.Path) is not [_, ..] paths)
         {
-            Console.Error.WriteLine($"WARNING: {resource} will load its last revision, and not the changes of "
-                + $"{ApplyTexts.Name(paths)}. If those have served, run 'buoy reload' after the start. If they are "
-                + $"this node's own, first name them in the meta attribute {LocalFiles.Attribute}");
+            return null;
         }
+
+        return $"After the upgrade {resource} would load its last revision, and not the changes of "
+            + $"{ApplyTexts.Name(paths)}. Only a running daemon knows whether those have served.\n"
+            + "Start it with 'systemctl start buoy', and upgrade then.";
     }
 }
