@@ -8,6 +8,7 @@
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
 #   run.sh large [--before PROGRAM] [--only TEXT] …                           large maps, many certificates and servers
 #   run.sh costs [--before PROGRAM] [CASE…]                                   rest, applies and checks, beside the last release
+#   run.sh control [--rounds N] [--only TEXT]                                 listings, pages, changes and DNS beside HAProxy 3.4
 #   run.sh active                                                             a request's cost with 1 to 8 active nodes
 #   run.sh history                                                            buoy traffic with a large site's full history
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.4
@@ -26,6 +27,8 @@ set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
 export BUOY_DEPLOYED="$root/tests/deployed.sh" PYTHONPATH="$root/tests"
+# A machine's own openssl.cnf can change a handshake's cost by 70 %.
+export OPENSSL_CONF=/dev/null
 newest=()
 ! "$root/tests/haproxy-3.4.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/haproxy-3.4.sh")
 case "${1:-}" in
@@ -41,7 +44,7 @@ splice-cost)
   exec "$BUOY_LAB" splicebench "${@:2}" ;;
 ring-crash|ring-loaded)
   BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;
-large|costs) BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/$1.py" "${@:2}" ;;
+large|costs|control) BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/$1.py" "${@:2}" ;;
 pair) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.scale.cost "${@:2}" ;;
 extensions|udp) exec unshare --net --pid --fork --kill-child --mount-proc python3 -B "$root/bench/$1.py" "${@:2}" ;;
 http3)
