@@ -12,7 +12,7 @@ internal readonly record struct ServerFilter(bool OnlyUp, bool NoMaintenance)
             return true;
         }
 
-        string status = row["status"] ?? "";
+        string status = row[Column.Status] ?? "";
         bool isHiddenAsDown = OnlyUp && status.StartsWith("DOWN", StringComparison.Ordinal);
         return !isHiddenAsDown && !status.StartsWith("MAINT", StringComparison.Ordinal);
     }

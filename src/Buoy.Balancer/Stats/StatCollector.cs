@@ -124,43 +124,43 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         bool http = p.Config.Mode == ProxyMode.Http;
         Begin(r, StatObject.Frontend, p.Config, "FRONTEND", 0);
         p.FrontendSessionsMax = Largest(p.FrontendSessionsMax, e);
-        r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
-        r.Set("smax", p.FrontendSessionsMax);
-        r.Set("slim", p.MaxConn);
-        r.Set("stot", c.Sum(e, Counter.SessionsTotal));
+        r.Set(Column.Scur, c.Sum(e, Counter.SessionsCurrent));
+        r.Set(Column.Smax, p.FrontendSessionsMax);
+        r.Set(Column.Slim, p.MaxConn);
+        r.Set(Column.Stot, c.Sum(e, Counter.SessionsTotal));
         Traffic(r, e);
-        r.Set("ereq", c.Sum(e, Counter.RequestErrors));
-        r["status"] = p switch
+        r.Set(Column.Ereq, c.Sum(e, Counter.RequestErrors));
+        r[Column.Status] = p switch
         {
             { Stopped: true } => "STOP",
             { Paused: true } => "PAUSED",
             _ => "OPEN",
         };
-        r.Set("rate", p.FrontendRate.Read(c.Sum(e, Counter.SessionsTotal), now));
-        r.Set("rate_lim", p.Config.SessionRate);
-        r.Set("rate_max", p.FrontendRate.Max);
-        r.Set("req_rate", p.RequestRate.Read(c.Sum(e, Counter.Requests), now));
-        r.Set("req_rate_max", p.RequestRate.Max);
-        r.Set("req_tot", c.Sum(e, Counter.Requests));
-        r.Set("conn_rate", p.ConnectionRate.Read(c.Sum(e, Counter.ConnectionsTotal), now));
-        r.Set("conn_rate_max", p.ConnectionRate.Max);
-        Versions(r, "sess", http, c.Sum(e, Counter.SessionsTotal), c.Sum(e, Counter.Http2Connections),
+        r.Set(Column.Rate, p.FrontendRate.Read(c.Sum(e, Counter.SessionsTotal), now));
+        r.Set(Column.RateLim, p.Config.SessionRate);
+        r.Set(Column.RateMax, p.FrontendRate.Max);
+        r.Set(Column.ReqRate, p.RequestRate.Read(c.Sum(e, Counter.Requests), now));
+        r.Set(Column.ReqRateMax, p.RequestRate.Max);
+        r.Set(Column.ReqTot, c.Sum(e, Counter.Requests));
+        r.Set(Column.ConnRate, p.ConnectionRate.Read(c.Sum(e, Counter.ConnectionsTotal), now));
+        r.Set(Column.ConnRateMax, p.ConnectionRate.Max);
+        Versions(r, Column.SessOther, http, c.Sum(e, Counter.SessionsTotal), c.Sum(e, Counter.Http2Connections),
             c.Sum(e, Counter.Http3Connections));
-        Versions(r, "req", http, c.Sum(e, Counter.Requests), c.Sum(e, Counter.Http2Streams),
+        Versions(r, Column.ReqOther, http, c.Sum(e, Counter.Requests), c.Sum(e, Counter.Http2Streams),
             c.Sum(e, Counter.Http3Streams));
-        r.Set("conn_tot", c.Sum(e, Counter.ConnectionsTotal));
-        r.Set("dcon", c.Sum(e, Counter.DeniedConnections));
-        r.Set("dses", c.Sum(e, Counter.DeniedSessions));
+        r.Set(Column.ConnTot, c.Sum(e, Counter.ConnectionsTotal));
+        r.Set(Column.Dcon, c.Sum(e, Counter.DeniedConnections));
+        r.Set(Column.Dses, c.Sum(e, Counter.DeniedSessions));
         if (http)
         {
             Responses(r, e);
-            r.Set("intercepted", c.Sum(e, Counter.Intercepted));
+            r.Set(Column.Intercepted, c.Sum(e, Counter.Intercepted));
             Cache(r, e);
         }
 
         Compression(r, e);
-        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
-        r.Set("eint", c.Sum(e, Counter.InternalErrors));
+        r.Set(Column.Wrew, c.Sum(e, Counter.FailedRewrites));
+        r.Set(Column.Eint, c.Sum(e, Counter.InternalErrors));
         r.ZeroModules();
         Tls(r, e);
         if (http)
@@ -170,7 +170,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
                 r, Counter.SessionsCurrent, e, Counter.ConnectionsTotal,
                 c.Sum(e, Counter.Requests) - c.Sum(e, Counter.Http2Streams) - c.Sum(e, Counter.Http3Streams),
                 Counter.BytesIn, Counter.BytesOut);
-            r.Set("h1_open_connections", c.Sum(e, Counter.SessionsCurrent) - c.Sum(e, Counter.Http2ConnectionsOpen)
+            r.Set(Column.H1OpenConnections, c.Sum(e, Counter.SessionsCurrent) - c.Sum(e, Counter.Http2ConnectionsOpen)
                 - c.Sum(e, Counter.Http3ConnectionsOpen));
         }
 
@@ -182,23 +182,24 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         var c = state.Counters;
         int e = c.Bind(bind.Index);
         Begin(r, StatObject.Listener, p.Config, bind.Name ?? FormattableString.Invariant($"sock-{bind.Id}"), bind.Id);
-        r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
-        r.Set("smax", c.Max(e, Counter.SessionsMax));
-        r.Set("slim", bind.MaxConn ?? 0);
-        r.Set("stot", c.Sum(e, Counter.SessionsTotal));
+        r.Set(Column.Scur, c.Sum(e, Counter.SessionsCurrent));
+        r.Set(Column.Smax, c.Max(e, Counter.SessionsMax));
+        r.Set(Column.Slim, bind.MaxConn ?? 0);
+        r.Set(Column.Stot, c.Sum(e, Counter.SessionsTotal));
         Traffic(r, e);
-        r.Set("ereq", c.Sum(e, Counter.RequestErrors));
-        r.Set("dcon", c.Sum(e, Counter.DeniedConnections));
-        r.Set("dses", c.Sum(e, Counter.DeniedSessions));
-        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
-        r.Set("eint", c.Sum(e, Counter.InternalErrors));
-        r.Set("conn_tot", c.Sum(e, Counter.SessionsTotal));
-        r["proto"] = ProtocolName(bind);
+        r.Set(Column.Ereq, c.Sum(e, Counter.RequestErrors));
+        r.Set(Column.Dcon, c.Sum(e, Counter.DeniedConnections));
+        r.Set(Column.Dses, c.Sum(e, Counter.DeniedSessions));
+        r.Set(Column.Wrew, c.Sum(e, Counter.FailedRewrites));
+        r.Set(Column.Eint, c.Sum(e, Counter.InternalErrors));
+        r.Set(Column.ConnTot, c.Sum(e, Counter.SessionsTotal));
+        r[Column.Proto] = ProtocolName(bind);
         Tls(r, e);
-        r["status"] = p.Stopped || p.Paused || state.Quic.Unbound.Exists(f => f.Bind == bind) ? "WAITING" : "OPEN";
+        r[Column.Status] = p.Stopped || p.Paused || state.Quic.Unbound.Exists(f => f.Bind == bind) ? "WAITING" : "OPEN";
         if (details)
         {
-            r["addr"] = (bind.EndPoint ?? bind.Quic?.EndPoint)?.ToString() ?? (bind.UnixPath is null ? null : "unix");
+            string? unix = bind.UnixPath is null ? null : "unix";
+            r[Column.Addr] = (bind.EndPoint ?? bind.Quic?.EndPoint)?.ToString() ?? unix;
         }
 
         return r;
@@ -219,73 +220,74 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         return bind.UnixPath is null ? null : "unix_stream";
     }
 
-    private static void Versions(StatRow r, string what, bool http, long all, long http2, long http3)
+    /// <param name="other">The columns of HTTP/1, HTTP/2 and HTTP/3 follow it.</param>
+    private static void Versions(StatRow r, Column other, bool http, long all, long http2, long http3)
     {
         long rest = Math.Max(0, all - http2 - http3);
-        r.Set($"{what}_other", http ? 0 : rest);
-        r.Set($"h1{what}", http ? rest : 0);
-        r.Set($"h2{what}", http2);
-        r.Set($"h3{what}", http3);
+        r.Set(other, http ? 0 : rest);
+        r.Set(other + 1, http ? rest : 0);
+        r.Set(other + 2, http2);
+        r.Set(other + 3, http3);
     }
 
     /// <summary>Sets the columns of the HTTP/2 statistics module.</summary>
     private void Http2(StatRow r, int frontend)
     {
         var c = state.Counters;
-        r.Set("h2_headers_rcvd", c.Sum(frontend, Counter.Http2Headers));
-        r.Set("h2_data_rcvd", c.Sum(frontend, Counter.Http2Data));
-        r.Set("h2_settings_rcvd", c.Sum(frontend, Counter.Http2Settings));
-        r.Set("h2_rst_stream_rcvd", c.Sum(frontend, Counter.Http2Resets));
-        r.Set("h2_goaway_rcvd", c.Sum(frontend, Counter.Http2GoAways));
+        r.Set(Column.H2HeadersRcvd, c.Sum(frontend, Counter.Http2Headers));
+        r.Set(Column.H2DataRcvd, c.Sum(frontend, Counter.Http2Data));
+        r.Set(Column.H2SettingsRcvd, c.Sum(frontend, Counter.Http2Settings));
+        r.Set(Column.H2RstStreamRcvd, c.Sum(frontend, Counter.Http2Resets));
+        r.Set(Column.H2GoawayRcvd, c.Sum(frontend, Counter.Http2GoAways));
 
         // Each connection error is answered with GOAWAY and each stream error with a reset, so the counts are equal.
-        r.Set("h2_detected_conn_protocol_errors", c.Sum(frontend, Counter.Http2ConnectionErrors));
-        r.Set("h2_goaway_resp", c.Sum(frontend, Counter.Http2ConnectionErrors));
-        r.Set("h2_detected_strm_protocol_errors", c.Sum(frontend, Counter.Http2StreamErrors));
-        r.Set("h2_rst_stream_resp", c.Sum(frontend, Counter.Http2StreamErrors));
-        r.Set("h2_open_connections", c.Sum(frontend, Counter.Http2ConnectionsOpen));
-        r.Set("h2_backend_open_streams", c.Sum(frontend, Counter.Http2StreamsOpen));
-        r.Set("h2_total_connections", c.Sum(frontend, Counter.Http2Connections));
-        r.Set("h2_backend_total_streams", c.Sum(frontend, Counter.Http2Streams));
+        r.Set(Column.H2DetectedConnProtocolErrors, c.Sum(frontend, Counter.Http2ConnectionErrors));
+        r.Set(Column.H2GoawayResp, c.Sum(frontend, Counter.Http2ConnectionErrors));
+        r.Set(Column.H2DetectedStrmProtocolErrors, c.Sum(frontend, Counter.Http2StreamErrors));
+        r.Set(Column.H2RstStreamResp, c.Sum(frontend, Counter.Http2StreamErrors));
+        r.Set(Column.H2OpenConnections, c.Sum(frontend, Counter.Http2ConnectionsOpen));
+        r.Set(Column.H2BackendOpenStreams, c.Sum(frontend, Counter.Http2StreamsOpen));
+        r.Set(Column.H2TotalConnections, c.Sum(frontend, Counter.Http2Connections));
+        r.Set(Column.H2BackendTotalStreams, c.Sum(frontend, Counter.Http2Streams));
     }
 
     /// <summary>Sets the columns of the HTTP/1 statistics module.</summary>
     private void Http1(StatRow r, Counter open, int e, Counter connections, long streams, Counter read, Counter written)
     {
         var c = state.Counters;
-        r.Set("h1_open_connections", c.Sum(e, open));
-        r.Set("h1_total_connections", c.Sum(e, connections));
-        r.Set("h1_total_streams", streams);
-        r.Set("h1_bytes_in", c.Sum(e, read));
-        r.Set("h1_bytes_out", c.Sum(e, written));
+        r.Set(Column.H1OpenConnections, c.Sum(e, open));
+        r.Set(Column.H1TotalConnections, c.Sum(e, connections));
+        r.Set(Column.H1TotalStreams, streams);
+        r.Set(Column.H1BytesIn, c.Sum(e, read));
+        r.Set(Column.H1BytesOut, c.Sum(e, written));
         long up = c.Sum(e, Counter.BytesSplicedUp);
         long down = c.Sum(e, Counter.BytesSpliced) - up;
         bool client = read == Counter.BytesIn;
-        r.Set("h1_spliced_bytes_in", client ? up : down);
-        r.Set("h1_spliced_bytes_out", client ? down : up);
+        r.Set(Column.H1SplicedBytesIn, client ? up : down);
+        r.Set(Column.H1SplicedBytesOut, client ? down : up);
     }
 
     private void Tls(StatRow r, int entity)
     {
-        r.Set("ssl_sess", state.Counters.Sum(entity, Counter.TlsSessions));
-        r.Set("ssl_reused_sess", state.Counters.Sum(entity, Counter.TlsResumed));
-        r.Set("ssl_failed_handshake", state.Counters.Sum(entity, Counter.TlsFailed));
-        r.Set("ssl_ocsp_staple", state.Counters.Sum(entity, Counter.OcspStapled));
-        r.Set("ssl_failed_ocsp_staple", state.Counters.Sum(entity, Counter.OcspFailed));
+        r.Set(Column.SslSess, state.Counters.Sum(entity, Counter.TlsSessions));
+        r.Set(Column.SslReusedSess, state.Counters.Sum(entity, Counter.TlsResumed));
+        r.Set(Column.SslFailedHandshake, state.Counters.Sum(entity, Counter.TlsFailed));
+        r.Set(Column.SslOcspStaple, state.Counters.Sum(entity, Counter.OcspStapled));
+        r.Set(Column.SslFailedOcspStaple, state.Counters.Sum(entity, Counter.OcspFailed));
     }
 
     private void Cache(StatRow r, int entity)
     {
-        r.Set("cache_lookups", state.Counters.Sum(entity, Counter.CacheLookups));
-        r.Set("cache_hits", state.Counters.Sum(entity, Counter.CacheHits));
+        r.Set(Column.CacheLookups, state.Counters.Sum(entity, Counter.CacheLookups));
+        r.Set(Column.CacheHits, state.Counters.Sum(entity, Counter.CacheHits));
     }
 
     private void Compression(StatRow r, int entity)
     {
-        r.Set("comp_in", state.Counters.Sum(entity, Counter.CompressedIn));
-        r.Set("comp_out", state.Counters.Sum(entity, Counter.CompressedOut));
-        r.Set("comp_byp", state.Counters.Sum(entity, Counter.CompressionBypassed));
-        r.Set("comp_rsp", state.Counters.Sum(entity, Counter.CompressedResponses));
+        r.Set(Column.CompIn, state.Counters.Sum(entity, Counter.CompressedIn));
+        r.Set(Column.CompOut, state.Counters.Sum(entity, Counter.CompressedOut));
+        r.Set(Column.CompByp, state.Counters.Sum(entity, Counter.CompressionBypassed));
+        r.Set(Column.CompRsp, state.Counters.Sum(entity, Counter.CompressedResponses));
     }
 
     private StatRow Server(StatRow r, ServerRuntime s, long now, bool details)
@@ -296,52 +298,52 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Begin(r, StatObject.Server, s.Backend.Config, s.Config.Name, s.Config.Id, s.Config.Check);
         s.SessionsMax = Largest(s.SessionsMax, e);
         Queues(r, e);
-        r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
-        r.Set("smax", s.SessionsMax);
+        r.Set(Column.Scur, c.Sum(e, Counter.SessionsCurrent));
+        r.Set(Column.Smax, s.SessionsMax);
         if (s.MaxConn > 0)
         {
-            r.Set("slim", s.MaxConn);
+            r.Set(Column.Slim, s.MaxConn);
         }
 
         if (s.Config.MaxQueue > 0)
         {
-            r.Set("qlimit", s.Config.MaxQueue);
+            r.Set(Column.Qlimit, s.Config.MaxQueue);
         }
 
-        r.Set("stot", c.Sum(e, Counter.SessionsTotal));
+        r.Set(Column.Stot, c.Sum(e, Counter.SessionsTotal));
         Traffic(r, e, requests: false);
         Errors(r, e);
-        r["status"] = Status(s);
+        r[Column.Status] = Status(s);
         if (!s.Config.Dynamic)
         {
-            r.Set("srid", 0);
+            r.Set(Column.Srid, 0);
         }
 
-        r.Set("weight", (Math.Max(0, s.UserWeight * h.Throttle(now)) + 15) / 16);
-        r.Set("uweight", s.UserWeight);
-        r.Set("act", s.Config.Backup ? 0 : 1);
-        r.Set("bck", s.Config.Backup ? 1 : 0);
-        r.Set("lastchg", (now - h.LastChange) / 1000);
+        r.Set(Column.Weight, (Math.Max(0, s.UserWeight * h.Throttle(now)) + 15) / 16);
+        r.Set(Column.Uweight, s.UserWeight);
+        r.Set(Column.Act, s.Config.Backup ? 0 : 1);
+        r.Set(Column.Bck, s.Config.Backup ? 1 : 0);
+        r.Set(Column.Lastchg, (now - h.LastChange) / 1000);
         if (s.Tracked is { } tracked)
         {
-            r["tracked"] = tracked.FullName;
+            r[Column.Tracked] = tracked.FullName;
         }
 
         if (s.CheckEnabled)
         {
-            r.Set("chkfail", h.FailedChecks);
-            r.Set("chkdown", h.Downs);
-            r.Set("downtime", h.DownTime(now) / 1000);
+            r.Set(Column.Chkfail, h.FailedChecks);
+            r.Set(Column.Chkdown, h.Downs);
+            r.Set(Column.Downtime, h.DownTime(now) / 1000);
         }
 
         if (h.State == OperationalState.Starting)
         {
-            r.Set("throttle", 100 * h.Throttle(now) / 16);
+            r.Set(Column.Throttle, 100 * h.Throttle(now) / 16);
         }
 
-        r.Set("lbtot", c.Sum(e, Counter.Selected));
-        r.Set("rate", s.Rate.Read(c.Sum(e, Counter.SessionsTotal), now));
-        r.Set("rate_max", s.Rate.Max);
+        r.Set(Column.Lbtot, c.Sum(e, Counter.Selected));
+        r.Set(Column.Rate, s.Rate.Read(c.Sum(e, Counter.SessionsTotal), now));
+        r.Set(Column.RateMax, s.Rate.Max);
         if (s.CheckEnabled && !h.InMaintenance)
         {
             Check(r, s);
@@ -355,34 +357,34 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         if (s.Backend.Config.Mode == ProxyMode.Http)
         {
             long answered = Responses(r, e);
-            r.Set("req_tot", answered);
+            r.Set(Column.ReqTot, answered);
         }
 
-        r.Set("cli_abrt", c.Sum(e, Counter.ClientAborts));
-        r.Set("srv_abrt", c.Sum(e, Counter.ServerAborts));
+        r.Set(Column.CliAbrt, c.Sum(e, Counter.ClientAborts));
+        r.Set(Column.SrvAbrt, c.Sum(e, Counter.ServerAborts));
         LastSession(r, e, now);
         Times(r, e);
         if (details)
         {
-            r["addr"] = EndPoint(s);
-            r["cookie"] = s.Config.Cookie ?? DynamicCookie(s);
+            r[Column.Addr] = EndPoint(s);
+            r[Column.Cookie] = s.Config.Cookie ?? DynamicCookie(s);
         }
 
-        r.Set("connect", c.Sum(e, Counter.ConnectAttempts));
-        r.Set("reuse", c.Sum(e, Counter.Reused));
-        r.Set("srv_icur", c.Sum(e, Counter.IdleConnections));
+        r.Set(Column.Connect, c.Sum(e, Counter.ConnectAttempts));
+        r.Set(Column.Reuse, c.Sum(e, Counter.Reused));
+        r.Set(Column.SrvIcur, c.Sum(e, Counter.IdleConnections));
         if (s.Config.PoolMaxConn >= 0)
         {
-            r.Set("src_ilim", s.Config.PoolMaxConn);
+            r.Set(Column.SrcIlim, s.Config.PoolMaxConn);
         }
 
-        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
-        r.Set("eint", c.Sum(e, Counter.InternalErrors));
+        r.Set(Column.Wrew, c.Sum(e, Counter.FailedRewrites));
+        r.Set(Column.Eint, c.Sum(e, Counter.InternalErrors));
         long proven = c.Sum(e, Counter.ProvenConnections);
-        r.Set("idle_conn_cur", c.Sum(e, Counter.IdleConnections) - proven);
-        r.Set("safe_conn_cur", proven);
-        r.Set("used_conn_cur", c.Sum(e, Counter.SessionsCurrent));
-        r.Set("need_conn_est", Math.Max(s.SessionsMax, s.CheckEnabled && s.CheckDuration >= 0 ? 1 : 0));
+        r.Set(Column.IdleConnCur, c.Sum(e, Counter.IdleConnections) - proven);
+        r.Set(Column.SafeConnCur, proven);
+        r.Set(Column.UsedConnCur, c.Sum(e, Counter.SessionsCurrent));
+        r.Set(Column.NeedConnEst, Math.Max(s.SessionsMax, s.CheckEnabled && s.CheckDuration >= 0 ? 1 : 0));
         Tls(r, e);
         return r;
     }
@@ -402,43 +404,43 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     private static void Check(StatRow r, ServerRuntime s)
     {
         var h = s.Health;
-        r["check_status"] = s.CheckRunning ? "* " + s.CheckStatus.Code() : s.CheckStatus.Code();
+        r[Column.CheckStatus] = s.CheckRunning ? "* " + s.CheckStatus.Code() : s.CheckStatus.Code();
         if (s.CheckStatus.HasCode())
         {
-            r.Set("check_code", (uint)s.CheckCode);
+            r.Set(Column.CheckCode, (uint)s.CheckCode);
         }
 
         if (s.CheckStatus != CheckStatus.Initializing && s.CheckDuration >= 0)
         {
-            r.Set("check_duration", s.CheckDuration);
+            r.Set(Column.CheckDuration, s.CheckDuration);
         }
 
-        r["check_desc"] = s.CheckStatus.Description();
-        r["last_chk"] = s.CheckInfo;
+        r[Column.CheckDesc] = s.CheckStatus.Description();
+        r[Column.LastChk] = s.CheckInfo;
         if (s.Config.Observe != ObserveMode.None)
         {
-            r.Set("hanafail", s.Observed);
+            r.Set(Column.Hanafail, s.Observed);
         }
 
-        r.Set("check_rise", h.Rise);
-        r.Set("check_fall", h.Fall);
-        r.Set("check_health", h.Health);
+        r.Set(Column.CheckRise, h.Rise);
+        r.Set(Column.CheckFall, h.Fall);
+        r.Set(Column.CheckHealth, h.Health);
     }
 
     private static void Agent(StatRow r, ServerRuntime s, AgentState agent)
     {
-        r["agent_status"] = (agent.Running ? "* " : "") + agent.Status.Code();
+        r[Column.AgentStatus] = (agent.Running ? "* " : "") + agent.Status.Code();
         if (agent.Status.HasCode())
         {
-            r.Set("agent_code", 0);
+            r.Set(Column.AgentCode, 0);
         }
 
-        r.Set("agent_duration", agent.Duration);
-        r["agent_desc"] = agent.Status.Description();
-        r["last_agt"] = agent.Info;
-        r.Set("agent_rise", 1);
-        r.Set("agent_fall", 1);
-        r.Set("agent_health", s.Health.AgentHealth);
+        r.Set(Column.AgentDuration, agent.Duration);
+        r[Column.AgentDesc] = agent.Status.Description();
+        r[Column.LastAgt] = agent.Info;
+        r.Set(Column.AgentRise, 1);
+        r.Set(Column.AgentFall, 1);
+        r.Set(Column.AgentHealth, s.Health.AgentHealth);
     }
 
     private StatRow Backend(StatRow r, ProxyRuntime p, long now, bool details)
@@ -448,57 +450,57 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Begin(r, StatObject.Backend, p.Config, "BACKEND", 0);
         p.BackendSessionsMax = Largest(p.BackendSessionsMax, e);
         Queues(r, e);
-        r.Set("scur", c.Sum(e, Counter.SessionsCurrent));
-        r.Set("smax", p.BackendSessionsMax);
-        r.Set("slim", FullConn(p));
-        r.Set("stot", c.Sum(e, Counter.SessionsTotal));
+        r.Set(Column.Scur, c.Sum(e, Counter.SessionsCurrent));
+        r.Set(Column.Smax, p.BackendSessionsMax);
+        r.Set(Column.Slim, FullConn(p));
+        r.Set(Column.Stot, c.Sum(e, Counter.SessionsTotal));
         Traffic(r, e);
         Errors(r, e);
         int active = p.Active, backups = p.Backups;
         bool up = p.Servers.Count == 0 || active + backups > 0;
-        r["status"] = up ? "UP" : "DOWN";
+        r[Column.Status] = up ? "UP" : "DOWN";
         var used = p.Servers.Where(s => s.Counts && s.Config.Backup == (active == 0))
             .Take(active == 0 && !p.Config.AllBackups ? 1 : int.MaxValue).ToList();
-        r.Set("weight", used.Sum(s => (s.EffectiveWeight(now) + 15) / 16));
-        r.Set("uweight", used.Sum(s => s.UserWeight));
-        r.Set("act", active);
-        r.Set("bck", backups);
-        r.Set("chkdown", p.Downs);
-        r.Set("lastchg", (now - p.LastChange) / 1000);
+        r.Set(Column.Weight, used.Sum(s => (s.EffectiveWeight(now) + 15) / 16));
+        r.Set(Column.Uweight, used.Sum(s => s.UserWeight));
+        r.Set(Column.Act, active);
+        r.Set(Column.Bck, backups);
+        r.Set(Column.Chkdown, p.Downs);
+        r.Set(Column.Lastchg, (now - p.LastChange) / 1000);
         if (p.Servers.Count > 0)
         {
-            r.Set("downtime", p.DownTime(now) / 1000);
+            r.Set(Column.Downtime, p.DownTime(now) / 1000);
         }
 
-        r.Set("lbtot", c.Sum(e, Counter.Selected));
-        r.Set("rate", p.BackendRate.Read(c.Sum(e, Counter.SessionsTotal), now));
-        r.Set("rate_max", p.BackendRate.Max);
+        r.Set(Column.Lbtot, c.Sum(e, Counter.Selected));
+        r.Set(Column.Rate, p.BackendRate.Read(c.Sum(e, Counter.SessionsTotal), now));
+        r.Set(Column.RateMax, p.BackendRate.Max);
         if (p.Config.Mode == ProxyMode.Http)
         {
             Responses(r, e);
-            r.Set("req_tot", c.Sum(e, Counter.SessionsTotal));
+            r.Set(Column.ReqTot, c.Sum(e, Counter.SessionsTotal));
             Cache(r, e);
         }
 
-        r.Set("cli_abrt", c.Sum(e, Counter.ClientAborts));
-        r.Set("srv_abrt", c.Sum(e, Counter.ServerAborts));
+        r.Set(Column.CliAbrt, c.Sum(e, Counter.ClientAborts));
+        r.Set(Column.SrvAbrt, c.Sum(e, Counter.ServerAborts));
         LastSession(r, e, now);
         Times(r, e);
         if (details)
         {
             // HAProxy also prints "unknown" for the random algorithm.
-            r["algo"] = p.Config.Balance.Algorithm is "random" ? "unknown" : p.Config.Balance.Algorithm;
-            r["cookie"] = p.Config.Cookie?.Name;
+            r[Column.Algo] = p.Config.Balance.Algorithm is "random" ? "unknown" : p.Config.Balance.Algorithm;
+            r[Column.Cookie] = p.Config.Cookie?.Name;
         }
 
-        r.Set("connect", c.Sum(e, Counter.ConnectAttempts));
-        r.Set("reuse", c.Sum(e, Counter.Reused));
+        r.Set(Column.Connect, c.Sum(e, Counter.ConnectAttempts));
+        r.Set(Column.Reuse, c.Sum(e, Counter.Reused));
         Compression(r, e);
-        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
-        r.Set("eint", c.Sum(e, Counter.InternalErrors));
-        r.Set("agg_server_status", 0);
-        r.Set("agg_server_check_status", 0);
-        r.Set("agg_check_status", 0);
+        r.Set(Column.Wrew, c.Sum(e, Counter.FailedRewrites));
+        r.Set(Column.Eint, c.Sum(e, Counter.InternalErrors));
+        r.Set(Column.AggServerStatus, 0);
+        r.Set(Column.AggServerCheckStatus, 0);
+        r.Set(Column.AggCheckStatus, 0);
         r.ZeroModules();
         Tls(r, e);
         if (p.Config.Mode == ProxyMode.Http)
@@ -598,13 +600,13 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     private static void Begin(StatRow r, StatObject type, ProxyConfig p, string name, int sid, bool check = false)
     {
         r.Begin(type, p, sid, check);
-        r["pxname"] = p.Name;
-        r["svname"] = name;
-        r.Set("pid", 1);
-        r.Set("iid", p.Id);
-        r.Set("sid", sid);
-        r.Set("type", (int)type);
-        r["mode"] = p switch
+        r[Column.Pxname] = p.Name;
+        r[Column.Svname] = name;
+        r.Set(Column.Pid, 1);
+        r.Set(Column.Iid, p.Id);
+        r.Set(Column.Sid, sid);
+        r.Set(Column.Type, (int)type);
+        r[Column.Mode] = p switch
         {
             { Udp: not null } => "udp",
             { IsForLogs: true } => "syslog",
@@ -615,42 +617,38 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
 
     private void Queues(StatRow r, int e)
     {
-        r.Set("qcur", state.Counters.Sum(e, Counter.QueueCurrent));
-        r.Set("qmax", state.Counters.Max(e, Counter.QueueMax));
+        r.Set(Column.Qcur, state.Counters.Sum(e, Counter.QueueCurrent));
+        r.Set(Column.Qmax, state.Counters.Max(e, Counter.QueueMax));
     }
 
     private void Traffic(StatRow r, int e, bool requests = true)
     {
-        r.Set("bin", state.Counters.Sum(e, Counter.BytesIn));
-        r.Set("bout", state.Counters.Sum(e, Counter.BytesOut));
+        r.Set(Column.Bin, state.Counters.Sum(e, Counter.BytesIn));
+        r.Set(Column.Bout, state.Counters.Sum(e, Counter.BytesOut));
         if (requests)
         {
-            r.Set("dreq", state.Counters.Sum(e, Counter.DeniedRequests));
+            r.Set(Column.Dreq, state.Counters.Sum(e, Counter.DeniedRequests));
         }
 
-        r.Set("dresp", state.Counters.Sum(e, Counter.DeniedResponses));
+        r.Set(Column.Dresp, state.Counters.Sum(e, Counter.DeniedResponses));
     }
 
     private void Errors(StatRow r, int e)
     {
-        r.Set("econ", state.Counters.Sum(e, Counter.ConnectErrors));
-        r.Set("eresp", state.Counters.Sum(e, Counter.ResponseErrors));
-        r.Set("wretr", state.Counters.Sum(e, Counter.Retries));
-        r.Set("wredis", state.Counters.Sum(e, Counter.Redispatches));
+        r.Set(Column.Econ, state.Counters.Sum(e, Counter.ConnectErrors));
+        r.Set(Column.Eresp, state.Counters.Sum(e, Counter.ResponseErrors));
+        r.Set(Column.Wretr, state.Counters.Sum(e, Counter.Retries));
+        r.Set(Column.Wredis, state.Counters.Sum(e, Counter.Redispatches));
     }
-
-    /// <summary>In the order of their counters.</summary>
-    private static readonly string[] Classes =
-        ["hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other"];
 
     /// <summary>Sets the counts of the status classes, and returns their sum.</summary>
     private long Responses(StatRow r, int e)
     {
         long all = 0;
-        for (int i = 0; i < Classes.Length; i++)
+        for (int i = 0; i <= Column.HrspOther - Column.Hrsp1xx; i++)
         {
             long count = state.Counters.Sum(e, Counter.Http1xx + i);
-            r.Set(Classes[i], count);
+            r.Set(Column.Hrsp1xx + i, count);
             all += count;
         }
 
@@ -660,21 +658,21 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     private void LastSession(StatRow r, int e, long now)
     {
         long last = state.Counters.Max(e, Counter.LastSession);
-        r.Set("lastsess", last == 0 ? -1 : Math.Max(0, (now / 1000) - last));
+        r.Set(Column.Lastsess, last == 0 ? -1 : Math.Max(0, (now / 1000) - last));
     }
 
     private void Times(StatRow r, int e)
     {
         var c = state.Counters;
         long n = Math.Max(1, c.Sum(e, Counter.TimedSessions));
-        r.Set("qtime", c.Sum(e, Counter.QueueTimeSum) / n);
-        r.Set("ctime", c.Sum(e, Counter.ConnectTimeSum) / n);
-        r.Set("rtime", c.Sum(e, Counter.ResponseTimeSum) / n);
-        r.Set("ttime", c.Sum(e, Counter.TotalTimeSum) / n);
-        r.Set("qtime_max", c.Max(e, Counter.QueueTimeMax));
-        r.Set("ctime_max", c.Max(e, Counter.ConnectTimeMax));
-        r.Set("rtime_max", c.Max(e, Counter.ResponseTimeMax));
-        r.Set("ttime_max", c.Max(e, Counter.TotalTimeMax));
+        r.Set(Column.Qtime, c.Sum(e, Counter.QueueTimeSum) / n);
+        r.Set(Column.Ctime, c.Sum(e, Counter.ConnectTimeSum) / n);
+        r.Set(Column.Rtime, c.Sum(e, Counter.ResponseTimeSum) / n);
+        r.Set(Column.Ttime, c.Sum(e, Counter.TotalTimeSum) / n);
+        r.Set(Column.QtimeMax, c.Max(e, Counter.QueueTimeMax));
+        r.Set(Column.CtimeMax, c.Max(e, Counter.ConnectTimeMax));
+        r.Set(Column.RtimeMax, c.Max(e, Counter.ResponseTimeMax));
+        r.Set(Column.TtimeMax, c.Max(e, Counter.TotalTimeMax));
     }
 
     /// <summary>

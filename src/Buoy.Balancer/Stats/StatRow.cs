@@ -7,8 +7,7 @@ namespace Buoy.Balancer.Stats;
 /// <summary>One row of the statistics. A column that does not apply to the row's object is null.</summary>
 public sealed class StatRow
 {
-    /// <summary>Marks a column whose value is in <see cref="_numbers"/>. It is compared by reference.</summary>
-    private static readonly string IsNumber = new('#', 1);
+    private const long NoNumber = long.MinValue;
 
     private readonly string?[] _texts = new string?[StatFields.Count];
     private readonly long[] _numbers = new long[StatFields.Count];
@@ -29,34 +28,27 @@ public sealed class StatRow
         NumberAt(position) is { } number ? number.ToString(CultureInfo.InvariantCulture) : _texts[position];
 
     /// <summary>A column by name.</summary>
-    public string? this[string name]
+    public string? this[string name] => this[StatFields.Position[name]];
+
+    /// <summary>Only a column of text may be set.</summary>
+    public string? this[Column column]
     {
-        get => this[StatFields.Position[name]];
-        set => _texts[StatFields.Position[name]] = value;
+        get => this[(int)column];
+        set => _texts[(int)column] = value;
     }
 
-    public bool Has(int position) => _texts[position] is not null;
+    public bool Has(int position) => _numbers[position] != NoNumber || _texts[position] is not null;
 
     /// <summary>Returns null unless the column has a number.</summary>
-    public long? NumberAt(int position) => ReferenceEquals(_texts[position], IsNumber) ? _numbers[position] : null;
+    public long? NumberAt(int position) => _numbers[position] is not NoNumber and long number ? number : null;
 
     /// <inheritdoc cref="NumberAt"/>
-    public long? Number(string name) => NumberAt(StatFields.Position[name]);
+    public long? Number(Column column) => NumberAt((int)column);
 
-    /// <summary>Sets a number.</summary>
-    public void Set(string name, long value)
-    {
-        int position = StatFields.Position[name];
-        _texts[position] = IsNumber;
-        _numbers[position] = value;
-    }
+    public void Set(Column column, long value) => _numbers[(int)column] = value;
 
     /// <summary>Sets the modules' columns to 0.</summary>
-    public void ZeroModules()
-    {
-        _texts.AsSpan(StatFields.FirstOfModules).Fill(IsNumber);
-        _numbers.AsSpan(StatFields.FirstOfModules).Clear();
-    }
+    public void ZeroModules() => _numbers.AsSpan(StatFields.FirstOfModules).Clear();
 
     /// <summary>Appends a column as it is, and makes no string of a number.</summary>
     public StringBuilder AppendTo(StringBuilder text, int position) =>
@@ -66,6 +58,7 @@ public sealed class StatRow
     internal void Begin(StatObject type, ProxyConfig proxy, int id, bool isChecked)
     {
         Array.Clear(_texts);
+        Array.Fill(_numbers, NoNumber);
         Type = type;
         Proxy = proxy;
         Id = id;

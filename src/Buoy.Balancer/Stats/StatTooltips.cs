@@ -9,21 +9,24 @@ internal struct StatTooltips(StringBuilder s, StatRow r)
 {
     private const int Percent = 100;
 
-    private static readonly (string Title, string Field)[] Classes =
-        [.. ((string[])["1xx", "2xx", "3xx", "4xx", "5xx", "other"]).Select(k => ($"- answered {k}", $"hrsp_{k}"))];
-
-    private static readonly (string Title, string Most, string Average)[] Times =
+    private static readonly (string Title, Column Field)[] Classes =
     [
-        ("Queue time, most and average", "qtime_max", "qtime"),
-        ("Connect time, most and average", "ctime_max", "ctime"),
-        ("Response time, most and average", "rtime_max", "rtime"),
-        ("Total time, most and average", "ttime_max", "ttime"),
+        ("- answered 1xx", Column.Hrsp1xx), ("- answered 2xx", Column.Hrsp2xx), ("- answered 3xx", Column.Hrsp3xx),
+        ("- answered 4xx", Column.Hrsp4xx), ("- answered 5xx", Column.Hrsp5xx), ("- answered other", Column.HrspOther),
+    ];
+
+    private static readonly (string Title, Column Most, Column Average)[] Times =
+    [
+        ("Queue time, most and average", Column.QtimeMax, Column.Qtime),
+        ("Connect time, most and average", Column.CtimeMax, Column.Ctime),
+        ("Response time, most and average", Column.RtimeMax, Column.Rtime),
+        ("Total time, most and average", Column.TtimeMax, Column.Ttime),
     ];
 
     private bool _isOpen;
 
     /// <summary>Appends the attribute <c>title</c>, unless the column has no details.</summary>
-    public static void Append(StringBuilder s, StatRow r, string field)
+    public static void Append(StringBuilder s, StatRow r, Column field)
     {
         var tip = new StatTooltips(s, r);
         tip.Lines(field);
@@ -33,57 +36,57 @@ internal struct StatTooltips(StringBuilder s, StatRow r)
         }
     }
 
-    private void Lines(string field)
+    private void Lines(Column field)
     {
         switch (field)
         {
-            case "rate" when r.Type == StatObject.Frontend:
-                Line("Connections per second", "conn_rate");
-                Line("Sessions per second", "rate");
-                Line("Requests per second", "req_rate");
+            case Column.Rate when r.Type == StatObject.Frontend:
+                Line("Connections per second", Column.ConnRate);
+                Line("Sessions per second", Column.Rate);
+                Line("Requests per second", Column.ReqRate);
                 break;
-            case "rate_max" when r.Type == StatObject.Frontend:
-                Line("Most connections per second", "conn_rate_max");
-                Line("Most sessions per second", "rate_max");
-                Line("Most requests per second", "req_rate_max");
+            case Column.RateMax when r.Type == StatObject.Frontend:
+                Line("Most connections per second", Column.ConnRateMax);
+                Line("Most sessions per second", Column.RateMax);
+                Line("Most requests per second", Column.ReqRateMax);
                 break;
-            case "scur" when r.Type == StatObject.Server:
-                Line("Connections in use", "used_conn_cur");
-                Line("Idle connections", "srv_icur");
-                Line("- safe to use again", "safe_conn_cur");
-                Line("Connections needed, estimated", "need_conn_est");
+            case Column.Scur when r.Type == StatObject.Server:
+                Line("Connections in use", Column.UsedConnCur);
+                Line("Idle connections", Column.SrvIcur);
+                Line("- safe to use again", Column.SafeConnCur);
+                Line("Connections needed, estimated", Column.NeedConnEst);
                 break;
-            case "stot":
+            case Column.Stot:
                 Totals();
                 break;
-            case "bout" when r.Number("comp_in") > 0:
-                Line("Bytes compressed", "comp_in");
-                Line("Bytes that came of them", "comp_out");
-                Line("Bytes not compressed", "comp_byp");
+            case Column.Bout when r.Number(Column.CompIn) > 0:
+                Line("Bytes compressed", Column.CompIn);
+                Line("Bytes that came of them", Column.CompOut);
+                Line("Bytes not compressed", Column.CompByp);
                 break;
-            case "eresp":
-                Line("Transfers ended by the client", "cli_abrt");
-                Line("Transfers ended by the server", "srv_abrt");
+            case Column.Eresp:
+                Line("Transfers ended by the client", Column.CliAbrt);
+                Line("Transfers ended by the server", Column.SrvAbrt);
                 break;
-            case "check_status" when r["check_desc"] is { Length: > 0 }:
-                Report("", "check_desc", "last_chk");
-                Report("Agent: ", "agent_desc", "last_agt");
+            case Column.CheckStatus when r[Column.CheckDesc] is { Length: > 0 }:
+                Report("", Column.CheckDesc, Column.LastChk);
+                Report("Agent: ", Column.AgentDesc, Column.LastAgt);
                 break;
-            case "chkfail":
-                Line("Failed health checks", "chkfail");
-                Line("Errors seen in traffic", "hanafail");
+            case Column.Chkfail:
+                Line("Failed health checks", Column.Chkfail);
+                Line("Errors seen in traffic", Column.Hanafail);
                 break;
         }
     }
 
     private void Totals()
     {
-        Line("Connections", "conn_tot");
-        Line("Sessions", "stot");
-        Line("New connections", "connect");
-        Line("Reused connections", "reuse");
-        Line("HTTP requests", "req_tot");
-        long requests = r.Number("req_tot") ?? 0;
+        Line("Connections", Column.ConnTot);
+        Line("Sessions", Column.Stot);
+        Line("New connections", Column.Connect);
+        Line("Reused connections", Column.Reuse);
+        Line("HTTP requests", Column.ReqTot);
+        long requests = r.Number(Column.ReqTot) ?? 0;
         foreach (var (title, field) in Classes)
         {
             if (Line(title, field) is { } part && requests > 0)
@@ -92,11 +95,11 @@ internal struct StatTooltips(StringBuilder s, StatRow r)
             }
         }
 
-        Line("Answered by the balancer", "intercepted");
-        if (r.Number("cache_lookups") > 0)
+        Line("Answered by the balancer", Column.Intercepted);
+        if (r.Number(Column.CacheLookups) > 0)
         {
-            Line("Cache look-ups", "cache_lookups");
-            Line("Cache hits", "cache_hits");
+            Line("Cache look-ups", Column.CacheLookups);
+            Line("Cache hits", Column.CacheHits);
         }
 
         foreach (var (title, most, average) in Times)
@@ -108,7 +111,7 @@ internal struct StatTooltips(StringBuilder s, StatRow r)
         }
     }
 
-    private void Report(string title, string description, string words)
+    private void Report(string title, Column description, Column words)
     {
         if (r[description] is not { Length: > 0 } about)
         {
@@ -123,7 +126,7 @@ internal struct StatTooltips(StringBuilder s, StatRow r)
     }
 
     /// <summary>Returns the number, or null if the row has none and so gets no line.</summary>
-    private long? Line(string title, string field)
+    private long? Line(string title, Column field)
     {
         if (r.Number(field) is not { } number)
         {

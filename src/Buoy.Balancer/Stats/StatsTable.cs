@@ -8,24 +8,24 @@ namespace Buoy.Balancer.Stats;
 /// <summary>One proxy's table on the statistics page.</summary>
 internal static class StatsTable
 {
-    private static readonly (string Group, (string Title, string Field)[] Columns)[] Groups =
+    private static readonly (string Group, (string Title, Column Field)[] Columns)[] Groups =
     [
-        ("Queue", [("Cur", "qcur"), ("Max", "qmax"), ("Limit", "qlimit")]),
-        ("Session rate", [("Cur", "rate"), ("Max", "rate_max"), ("Limit", "rate_lim")]),
+        ("Queue", [("Cur", Column.Qcur), ("Max", Column.Qmax), ("Limit", Column.Qlimit)]),
+        ("Session rate", [("Cur", Column.Rate), ("Max", Column.RateMax), ("Limit", Column.RateLim)]),
         ("Sessions",
-            [("Cur", "scur"), ("Max", "smax"), ("Limit", "slim"), ("Total", "stot"), ("LbTot", "lbtot"),
-                ("Last", "lastsess")]),
-        ("Bytes", [("In", "bin"), ("Out", "bout")]),
-        ("Denied", [("Req", "dreq"), ("Resp", "dresp")]),
-        ("Errors", [("Req", "ereq"), ("Conn", "econ"), ("Resp", "eresp")]),
-        ("Warnings", [("Retr", "wretr"), ("Redis", "wredis")]),
+            [("Cur", Column.Scur), ("Max", Column.Smax), ("Limit", Column.Slim), ("Total", Column.Stot),
+                ("LbTot", Column.Lbtot), ("Last", Column.Lastsess)]),
+        ("Bytes", [("In", Column.Bin), ("Out", Column.Bout)]),
+        ("Denied", [("Req", Column.Dreq), ("Resp", Column.Dresp)]),
+        ("Errors", [("Req", Column.Ereq), ("Conn", Column.Econ), ("Resp", Column.Eresp)]),
+        ("Warnings", [("Retr", Column.Wretr), ("Redis", Column.Wredis)]),
         ("Server",
-            [("Status", "status"), ("LastChk", "check_status"), ("Wght", "weight"), ("Act", "act"), ("Bck", "bck"),
-                ("Chk", "chkfail"), ("Dwn", "chkdown"), ("Dwntme", "downtime"), ("Thrtle", "throttle")]),
+            [("Status", Column.Status), ("LastChk", Column.CheckStatus), ("Wght", Column.Weight), ("Act", Column.Act),
+                ("Bck", Column.Bck), ("Chk", Column.Chkfail), ("Dwn", Column.Chkdown), ("Dwntme", Column.Downtime),
+                ("Thrtle", Column.Throttle)]),
     ];
 
-    private static readonly (string Field, int Position)[] Columns =
-        [.. Groups.SelectMany(static g => g.Columns, static (_, c) => (c.Field, StatFields.Position[c.Field]))];
+    private static readonly Column[] Columns = [.. Groups.SelectMany(static g => g.Columns, static (_, c) => c.Field)];
 
     private static readonly string Head = "<div class=\"wrap\"><table><tr><th rowspan=\"2\"></th>"
         + string.Concat(Groups.Select(static g => $"<th colspan=\"{g.Columns.Length}\">{g.Group}</th>"))
@@ -89,28 +89,28 @@ internal static class StatsTable
     {
         string total = r.Type == StatObject.Server ? "" : " total";
         s.Append($"<tr class=\"{Class(r)}{total}\"><td");
-        if (stats.ShowLegends && r["addr"] is { } address)
+        if (stats.ShowLegends && r[Column.Addr] is { } address)
         {
             s.Append(CultureInfo.InvariantCulture, $" title=\"{EscapeHtml(address)}, id #{r.Id}\"");
         }
 
-        s.Append($" data-state=\"{EscapeHtml(r["status"] ?? "")}\"><label>");
+        s.Append($" data-state=\"{EscapeHtml(r[Column.Status] ?? "")}\"><label>");
         if (form && r.Type == StatObject.Server)
         {
             s.Append($"<input class='{EscapeHtml(r.Proxy.Name)}-checkbox' type=\"checkbox\" name=\"s\" ");
-            s.Append($"value=\"{EscapeHtml(r["svname"]!)}\">");
+            s.Append($"value=\"{EscapeHtml(r[Column.Svname]!)}\">");
         }
 
         s.Append(EscapeHtml(Name(r))).Append("</label></td>");
-        foreach (var (field, position) in Columns)
+        foreach (var field in Columns)
         {
-            s.Append(field == "status" ? "<td class=\"s\"" : "<td");
-            if (r.Has(position))
+            s.Append(field == Column.Status ? "<td class=\"s\"" : "<td");
+            if (r.Has((int)field))
             {
                 StatTooltips.Append(s, r, field);
             }
 
-            Value(s.Append('>'), r, field, position).Append("</td>");
+            Value(s.Append('>'), r, field).Append("</td>");
         }
 
         s.Append("</tr>\n");
@@ -120,10 +120,10 @@ internal static class StatsTable
     {
         StatObject.Frontend => "Frontend",
         StatObject.Backend => "Backend",
-        _ => r["svname"]!,
+        _ => r[Column.Svname]!,
     };
 
-    private static string Class(StatRow r) => (r["status"] ?? "") switch
+    private static string Class(StatRow r) => (r[Column.Status] ?? "") switch
     {
         "no check" or "STOP" or "PAUSED" => "off",
         "UP" or "OPEN" => "up",
@@ -132,40 +132,40 @@ internal static class StatsTable
         _ => "half",
     };
 
-    private static StringBuilder Value(StringBuilder s, StatRow r, string field, int position) =>
-        (field, r.NumberAt(position)) switch
+    private static StringBuilder Value(StringBuilder s, StatRow r, Column field) =>
+        (field, r.Number(field)) switch
         {
-            ("rate_lim", null or 0) => s.Append('-'),
-            ("status", _) => Status(s, r),
-            ("check_status", _) => LastCheck(s, r),
+            (Column.RateLim, null or 0) => s.Append('-'),
+            (Column.Status, _) => Status(s, r),
+            (Column.CheckStatus, _) => LastCheck(s, r),
             (_, null) => s,
-            ("weight", long weight) => s.Append(weight).Append('/').Append(r["uweight"]),
-            ("lastsess", -1) => s.Append('?'),
-            ("lastsess" or "downtime", long seconds) => Ago(s, seconds),
-            ("act" or "bck", long flag) when r.Type == StatObject.Server => s.Append(flag == 1 ? 'Y' : '-'),
-            ("throttle", long percent) => s.Append(percent).Append('%'),
+            (Column.Weight, long weight) => s.Append(weight).Append('/').Append(r[Column.Uweight]),
+            (Column.Lastsess, -1) => s.Append('?'),
+            (Column.Lastsess or Column.Downtime, long seconds) => Ago(s, seconds),
+            (Column.Act or Column.Bck, long flag) when r.Type == StatObject.Server => s.Append(flag == 1 ? 'Y' : '-'),
+            (Column.Throttle, long percent) => s.Append(percent).Append('%'),
             (_, long number) => s.Append(number),
         };
 
     private static StringBuilder Status(StringBuilder s, StatRow r)
     {
-        if (r.Type != StatObject.Frontend && r.Number("lastchg") is { } seconds)
+        if (r.Type != StatObject.Frontend && r.Number(Column.Lastchg) is { } seconds)
         {
             Ago(s, seconds).Append(' ');
         }
 
-        return s.Append(EscapeHtml(r["status"] ?? ""));
+        return s.Append(EscapeHtml(r[Column.Status] ?? ""));
     }
 
     private static StringBuilder LastCheck(StringBuilder s, StatRow r)
     {
-        s.Append(r["check_status"]);
-        if (r.Number("check_code") is { } code)
+        s.Append(r[Column.CheckStatus]);
+        if (r.Number(Column.CheckCode) is { } code)
         {
             s.Append('/').Append(code);
         }
 
-        return r.Number("check_duration") is { } ms ? s.Append(" in ").Append(ms).Append("ms") : s;
+        return r.Number(Column.CheckDuration) is { } ms ? s.Append(" in ").Append(ms).Append("ms") : s;
     }
 
     /// <summary>Appends a number of seconds in its two largest units.</summary>

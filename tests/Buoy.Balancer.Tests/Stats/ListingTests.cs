@@ -17,6 +17,11 @@ public sealed class ListingTests
     private static string Whole(int count) => $"[{string.Concat(Enumerable.Range(0, count).Select(n => $"{n} "))}]";
 
     [Fact]
+    public void Columns_ByNumber_HaveTheOrderOfTheirNames() => Assert.Equal(
+        StatFields.All.Select(static field => field.Name.Replace("_", "")),
+        Enum.GetValues<Column>().Select(static column => $"{column}".ToLowerInvariant()));
+
+    [Fact]
     public void Slice_OfALongListing_ReadsOnlyItsOwnRows()
     {
         int rows = 0;

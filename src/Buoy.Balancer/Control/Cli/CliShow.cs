@@ -121,7 +121,7 @@ internal static class CliShow
     {
         if (r.Type == StatObject.Backend)
         {
-            r["status"] = $"{r["status"]} ({p.Active + p.Backups}/{p.Servers.Count})";
+            r[Column.Status] = $"{r[Column.Status]} ({p.Active + p.Backups}/{p.Servers.Count})";
         }
 
         return r;
@@ -150,7 +150,7 @@ internal static class CliShow
         s.Append(invariant, $"{v.Address?.ToString() ?? "-"} {(int)h.State} {(int)h.Admin} {v.UserWeight} ");
         s.Append(invariant, $"{v.Config.Weight} {(EventLoop.Now - h.LastChange) / 1000} {(int)v.CheckStatus} ");
         s.Append(invariant, $"{(int)v.CheckResult} {h.Health} {CheckStateFlags(v)} {AgentStateFlags(v)} ");
-        s.Append(invariant, $"{(v.Backend.Config.ForcedId ? 1 : 0)} {(v.Config.ForcedId ? 1 : 0)} ");
+        s.Append(invariant, $"{Convert.ToInt32(v.Backend.Config.ForcedId)} {Convert.ToInt32(v.Config.ForcedId)} ");
         s.Append(invariant, $"{v.Fqdn ?? "-"} {v.Port} {v.Service ?? "-"} 0 ");
         s.Append(invariant, $"{v.CheckPort} {v.CheckAddress?.ToString() ?? "-"} ");
         s.Append(invariant, $"{agentAddress?.ToString() ?? "-"} {v.Agent?.Port ?? v.Config.AgentSettings.Port}\n");

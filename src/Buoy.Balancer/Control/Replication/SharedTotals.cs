@@ -64,7 +64,8 @@ internal sealed class SharedTotals(ControlPlane plane)
                 if (added[i] != 0 && !string.IsNullOrEmpty(row[Fields[i]]))
                 {
                     long value = i < Maxima.Length ? Math.Max(own[i], added[i]) : own[i] + added[i];
-                    row.Set(Fields[i], Fields[i] == LastSession ? Math.Max(0, Second - value) : value);
+                    var column = (Column)StatFields.Position[Fields[i]];
+                    row.Set(column, Fields[i] == LastSession ? Math.Max(0, Second - value) : value);
                 }
             }
         }
