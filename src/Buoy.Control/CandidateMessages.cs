@@ -133,6 +133,9 @@ public sealed record ExplainedCertificate(
 {
     /// <summary>ACME renews it, so the live balancer may have a later one than the file.</summary>
     public bool Acme { get; init; }
+
+    /// <summary>The file or its key is missing, so the names and the date are not those of the real one.</summary>
+    public bool StandIn { get; init; }
 }
 
 /// <param name="Kind">frontend, rule or backend.</param>

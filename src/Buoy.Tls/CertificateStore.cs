@@ -27,6 +27,12 @@ public sealed class CertificateStore
     /// <summary>ssl-load-extra-del-ext: the files beside <c>a.crt</c> are called <c>a.key</c> and so on.</summary>
     public bool DropsExtension { get; set; }
 
+    /// <summary>Makes a certificate with its key, in PEM, for each one that is missing or lacks its key.</summary>
+    public Func<byte[]>? StandIn { get; set; }
+
+    /// <summary>The names of the certificates that <see cref="StandIn"/> has made.</summary>
+    public HashSet<string> StoodIn { get; } = [];
+
     /// <summary>issuers-chain-path: a directory of chains for certificates that come without one.</summary>
     public string? ChainDirectory { get; set; }
 
@@ -120,6 +126,10 @@ public sealed class CertificateStore
             files = [.. ReferencedFiles.GetFiles(path).Where(f => !Path.GetFileName(f).StartsWith('.')
                 && !f.EndsWith(".key.state", StringComparison.Ordinal)
                 && !Extras.Any(e => f.EndsWith(e, StringComparison.Ordinal))).Order(StringComparer.Ordinal)];
+            if (files.Length == 0 && StandIn is not null)
+            {
+                files = [path];
+            }
         }
         else if (!ReferencedFiles.Exists(path) && !_certificates.ContainsKey(path) && Beside.Contains("bundle"))
         {
@@ -171,6 +181,13 @@ public sealed class CertificateStore
         if (_certificates.TryGetValue(name, out var known))
         {
             return known;
+        }
+
+        if (StandIn is { } make && LacksKey(path, others.GetValueOrDefault(".key") ?? NameBeside(path, ".key")))
+        {
+            Add(name, new CertificateTexts(make()));
+            StoodIn.Add(name);
+            return _certificates[name];
         }
 
         if (!ReferencedFiles.Exists(path))
@@ -250,6 +267,17 @@ public sealed class CertificateStore
             string usual = NameBeside(path, ending);
             return ReferencedFiles.Exists(usual) ? ReadFile(usual) : null;
         }
+    }
+
+    private bool LacksKey(string path, string key)
+    {
+        static bool HasKey(byte[]? pem) => pem.AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0;
+        if (!ReferencedFiles.Exists(path))
+        {
+            return true;
+        }
+
+        return !HasKey(ReadFile(path)) && !(ReferencedFiles.Exists(key) && HasKey(ReadFile(key)));
     }
 
     private static string? Encryption(string file, ReadOnlySpan<byte> pem)

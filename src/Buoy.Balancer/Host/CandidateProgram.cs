@@ -20,6 +20,12 @@ public static class CandidateProgram
 {
     public const string Subcommand = "candidate";
 
+    /// <summary>The environment variable that sets <see cref="LoadOptions.StandInName"/>.</summary>
+    public const string StandInVariable = "BUOY_STAND_IN";
+
+    /// <summary>Where a certificate of the trace comes from, if not from its file alone.</summary>
+    public const string AcmeOrigin = "acme", StandInOrigin = "stand-in";
+
     /// <summary>Gets the trace; is closed when it is ready; is the network namespace in which names resolve.</summary>
     private const int TraceFd = 3, ReadyFd = 4, OutsideFd = 5;
 
@@ -108,7 +114,7 @@ public static class CandidateProgram
         {
             LocalPeer = line.LocalPeer, GlobalLines = line.GlobalLines, OnlyIpv4 = line.OnlyIpv4,
             MasterWorker = line.MasterWorker, Export = Environment.SetEnvironmentVariable, SurvivesMistakes = true,
-            SurvivesMissingNames = true,
+            SurvivesMissingNames = true, StandInName = Environment.GetEnvironmentVariable(StandInVariable),
         };
         string? tree = Environment.GetEnvironmentVariable(ReferencedFiles.StagingVariable);
         var loaded = ReferencedFiles.Record(new FileList(), tree, () => ConfigurationLoader.Load(line.Files, options));
@@ -139,7 +145,8 @@ public static class CandidateProgram
         foreach (var (file, certificate) in config.Certificates.Certificates)
         {
             string digest = Convert.ToHexString(certificate.Facts.Sha1);
-            trace.Write(TraceKind.Certificate, digest, file, ordered.Contains(file) ? "acme" : "");
+            string origin = config.Certificates.StoodIn.Contains(file) ? StandInOrigin : "";
+            trace.Write(TraceKind.Certificate, digest, file, ordered.Contains(file) ? AcmeOrigin : origin);
         }
 
         if (HasLua(config))

@@ -42,6 +42,11 @@ public sealed class ConfigurationLoader
             _context.SetVariable("HAPROXY_MWORKER", "1");
         }
 
+        if (options.StandInName is { } host)
+        {
+            _context.Certificates.StandIn = () => Acme.CertificateOrders.Temporary([host]);
+        }
+
         _global =
             new GlobalParser(_context, _context.FindUser, _context.FindGroup) { VariableNames = options.VariableNames };
         _sections = new SectionDispatcher(_context, _global);

@@ -83,6 +83,12 @@ public sealed record LoadOptions
     /// <summary>Gives such a name in an ACL its last address.</summary>
     public Language.KnownNames? KnownNames { get; init; }
 
+    /// <summary>
+    /// A host name. If it is set, a self-signed certificate for that name stands in for each one that is missing or
+    /// lacks its key, as in a checkout of the files.
+    /// </summary>
+    public string? StandInName { get; init; }
+
     /// <summary><c>-dD</c>: whether diagnostic warnings are printed.</summary>
     public bool Diagnosing { get; init; }
 }

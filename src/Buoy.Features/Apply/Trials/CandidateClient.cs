@@ -16,7 +16,7 @@ internal sealed class CandidateClient : IDisposable
 {
     private readonly TraceReader _trace;
     private readonly Dictionary<string, string> _certificateFiles = [];
-    private readonly HashSet<string> _acmeFiles = [];
+    private readonly HashSet<string> _acmeFiles = [], _standIns = [];
     private readonly bool _hasScripts;
     private TlsClientContext? _tls;
 
@@ -37,7 +37,8 @@ internal sealed class CandidateClient : IDisposable
             else if (kind == TraceKind.Certificate)
             {
                 _certificateFiles.TryAdd(fields[0], ByteText.ToSystem(fields[1]));
-                _acmeFiles.UnionWith(fields[2] == "" ? [] : [ByteText.ToSystem(fields[1])]);
+                var origin = fields[2] == Balancer.Host.CandidateProgram.StandInOrigin ? _standIns : _acmeFiles;
+                origin.UnionWith(fields[2] == "" ? [] : [ByteText.ToSystem(fields[1])]);
             }
 
             _hasScripts |= kind == TraceKind.Scripts;
@@ -239,7 +240,12 @@ internal sealed class CandidateClient : IDisposable
 
         string? file = _certificateFiles.GetValueOrDefault(Convert.ToHexString(certificate.Sha1));
         bool isAcme = file is not null && _acmeFiles.Contains(file);
-        string? fault = isAcme ? null : FaultOf(certificate, sni);
-        return new(file, [.. certificate.HostNames.Distinct()], certificate.NotAfter, fault) { Acme = isAcme };
+        bool isStandIn = file is not null && _standIns.Contains(file);
+        string? fault = isAcme || isStandIn ? null : FaultOf(certificate, sni);
+        return new(file, [.. certificate.HostNames.Distinct()], certificate.NotAfter, fault)
+        {
+            Acme = isAcme,
+            StandIn = isStandIn,
+        };
     }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using Buoy.Agents;
+using Buoy.Balancer.Host;
 using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Control;
@@ -155,13 +156,20 @@ internal sealed class ExplainUrlCommand
                 Tree = index,
                 Url = request,
             };
-            return TrialProcess.Run(job, BalancerSetup.Variables);
+
+            // A checkout has no private keys, and its rules can be tested without them.
+            string standIn = $"{CandidateProgram.StandInVariable}={StandInName(request)}";
+            return TrialProcess.Run(job, [.. BalancerSetup.Variables, standIn]);
         }
         finally
         {
             tree.Delete(recursive: true);
         }
     }
+
+    /// <summary>With the URL's name, a stand-in also passes <c>strict-sni</c>.</summary>
+    private static string StandInName(UrlRequest request) =>
+        new Uri(request.Url) is { HostNameType: UriHostNameType.Dns } url ? url.IdnHost : "stand-in.invalid";
 
     private static FileTree InPlaceOfUsualFiles(string directory)
     {

@@ -59,6 +59,11 @@ internal static class ExplanationText
 
     private static string Describe(ExplainedCertificate certificate)
     {
+        if (certificate.StandIn)
+        {
+            return $"a stand-in, because {certificate.File} or its key is missing here";
+        }
+
         if (certificate.Acme)
         {
             return $"{certificate.File}, or the later one from ACME";
