@@ -61,8 +61,8 @@ public sealed class CommandTableTests
     [Fact]
     public void LocalCommands_AreThoseOfTheManual() => Assert.Equal(
         "abort ssl ca-file, abort ssl cert, abort ssl crl-file, acme renew, add ssl ca-file, check backends, "
-        + "experimental-mode, expert-mode, operator, set profiling, set severity-output, set ssl ca-file, "
-        + "set ssl cert, set ssl crl-file, set timeout, shutdown session, shutdown sessions server, "
+        + "check server, experimental-mode, expert-mode, operator, set profiling, set severity-output, "
+        + "set ssl ca-file, set ssl cert, set ssl crl-file, set timeout, shutdown session, shutdown sessions server, "
         + "update ssl ocsp-response, user, prompt, quit",
         string.Join(", ", Named(CliScope.Local)));
 

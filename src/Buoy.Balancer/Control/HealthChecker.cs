@@ -149,8 +149,13 @@ public sealed partial class HealthChecker : IDisposable
         return c;
     }
 
-    private static long Next(ServerRuntime s) =>
-        s.Health.NextInterval(s.Config.Inter, s.Config.FastInter, s.Config.DownInter);
+    private static long Next(ServerRuntime s)
+    {
+        int interval = s.Health.NextInterval(s.Config.Inter, s.Config.FastInter, s.Config.DownInter);
+        return IsAskedAbout(s) ? Math.Min(interval, FreshChecks.PaceMs) : interval;
+    }
+
+    private static bool IsAskedAbout(ServerRuntime s) => s.FreshChecks?.AreWanted(EventLoop.Now) == true;
 
     private void Schedule(ServerCheck c, long delay)
     {
@@ -212,7 +217,8 @@ public sealed partial class HealthChecker : IDisposable
     private void Begin(ServerCheck c)
     {
         var s = c.Server;
-        bool off = c.IsAgent ? !s.Agent!.Enabled : s.Health.InMaintenance || !s.CheckEnabled;
+        bool isResting = s.Health.InMaintenance && !IsAskedAbout(s);
+        bool off = c.IsAgent ? !s.Agent!.Enabled : isResting || !s.CheckEnabled;
         if (off || (s.Address is null && s.Config.UnixPath is null))
         {
             Schedule(c, c.Interval);
@@ -699,6 +705,7 @@ public sealed partial class HealthChecker : IDisposable
         }
         else
         {
+            s.FreshChecks?.Note(report.Status, EventLoop.Now - duration);
             _checked(s, report, duration);
         }
 

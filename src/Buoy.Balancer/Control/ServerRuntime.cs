@@ -85,6 +85,9 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// </summary>
     public bool WasChecked { get; set; }
 
+    /// <summary>Null until <c>check server</c> asks about it.</summary>
+    public FreshChecks? FreshChecks { get; set; }
+
     /// <summary>The last check's outcome.</summary>
     public CheckStatus CheckStatus { get; set; } = CheckStatus.Initializing;
 

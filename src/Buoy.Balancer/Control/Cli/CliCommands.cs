@@ -68,6 +68,8 @@ public static class CliCommands
             Authorities.Set),
         Local("check backends", "check backends", "start first health checks now, and count the servers",
             CliLevel.Admin, CliFirstChecks.Run),
+        Local("check server", "check server <bk>/<srv> <ms>", "check a server now, and judge its last checks",
+            CliLevel.Admin, CliFreshChecks.Run),
         Reads("dump ssl cert", "dump ssl cert <certfile>", "print a certificate with its key", CliLevel.Admin,
             CliServedCertificates.Dump),
         Reads("dump stats-file", "dump stats-file", "print the counters for 'stats-file'",

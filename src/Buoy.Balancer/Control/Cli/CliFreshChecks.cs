@@ -1,0 +1,41 @@
+using System.Globalization;
+using Buoy.Balancer.Health;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Control.Cli;
+
+/// <summary>
+/// The command <c>check server BACKEND/SERVER MS</c>. It replies what the checks that began in the last MS milliseconds
+/// say, and has the server checked for a while, also in maintenance. The time is a length, so the caller may have
+/// another clock, and may ask the next balancer after a reload or a failover.
+/// </summary>
+internal static class CliFreshChecks
+{
+    public static CliReply Run(CliContext context, string[] words)
+    {
+        if (words is not [_, _, var name, var time] || !uint.TryParse(time, CultureInfo.InvariantCulture, out uint ms))
+        {
+            return CliReply.Error("Expected a server and milliseconds, as in 'check server web/web1 5000'.");
+        }
+
+        if (!CliSet.FindServer(context, name, out var named, out var error))
+        {
+            return error;
+        }
+
+        var server = named.Root;
+        if (!server.CheckEnabled || (server.Address is null && server.Config.UnixPath is null))
+        {
+            return new($"{FreshVerdict.Unchecked}\n");
+        }
+
+        long now = EventLoop.Now;
+        var checks = server.FreshChecks ??= new(server.Health.Rise, server.Health.Fall);
+        if (!checks.AreWanted(now))
+        {
+            context.Plane.CheckNow(server);
+        }
+
+        return new($"{checks.Ask(now - ms, now)} {checks.Last.Description()}\n");
+    }
+}
