@@ -32,6 +32,12 @@ public sealed record ApplyRequest(string? Resource = null)
     /// </summary>
     public IReadOnlyDictionary<string, string>? Records { get; init; }
 
+    /// <summary>What a command has written. If it is set, any other edit on the disk ends the apply.</summary>
+    public IReadOnlyList<OwnEdit>? OnlyEdits { get; init; }
+
+    /// <summary>The host names of a site that is removed. They may lose their certificate.</summary>
+    public IReadOnlyList<string>? RetiredNames { get; init; }
+
     /// <summary>Returns one of <see cref="RevisionCause"/>.</summary>
     public string Cause() => this switch
     {
@@ -42,6 +48,9 @@ public sealed record ApplyRequest(string? Resource = null)
         _ => RevisionCause.Apply,
     };
 }
+
+/// <param name="Was">The digest of the file that the command has read, or empty if there was none.</param>
+public sealed record OwnEdit(string Path, string Was, string Digest);
 
 /// <param name="Text">Whole lines for the standard output, or one warning without its label and newline.</param>
 public sealed record ApplyOutput(string Text, bool IsWarning = false);

@@ -56,6 +56,9 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
     /// </summary>
     public IReadOnlyList<string>? ExpectedAddresses { get; init; }
 
+    /// <inheritdoc cref="ApplyRequest.RetiredNames"/>
+    public IReadOnlyList<string>? RetiredNames { get; init; }
+
     /// <summary>Whether no commit will follow. Staging then touches none of the balancer's directories.</summary>
     public bool IsDryRun { get; init; }
 

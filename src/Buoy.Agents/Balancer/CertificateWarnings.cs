@@ -31,7 +31,9 @@ public static class CertificateWarnings
     }
 
     /// <summary>Returns those of the warnings that mean that a name loses the valid certificate that it has.</summary>
-    public static List<string> Losses(Inventory? running, IEnumerable<string> output, long now)
+    /// <param name="retired">The names that are meant to lose it.</param>
+    public static List<string> Losses(
+        Inventory? running, IEnumerable<string> output, long now, IReadOnlyList<string>? retired = null)
     {
         if (running is not { Offers.Length: > 0 } || TlsOffer.ListedIn(output) is not { Length: > 0 } listed)
         {
@@ -45,7 +47,7 @@ public static class CertificateWarnings
             .SelectMany(static c => c.Names).ToHashSet();
         var successors = CertificatesOf(next).FindAll(c => c.Names.Any(valid.Contains));
         var losses = Flaws(served, successors, now)
-            .Concat(before.SelectMany(listener => LostNames(listener, next, now)));
+            .Concat(before.SelectMany(listener => LostNames(listener, next, now, retired)));
         return ReloadWarnings.Limited(MaxNamed, losses, "more names lose their certificate");
     }
 
@@ -82,7 +84,8 @@ public static class CertificateWarnings
     private static List<OfferedCertificate> CertificatesOf(IEnumerable<TlsOffer> listeners) =>
         [.. listeners.SelectMany(static l => l.Certificates)];
 
-    private static IEnumerable<string> LostNames(TlsOffer listener, List<TlsOffer> next, long now)
+    private static IEnumerable<string> LostNames(
+        TlsOffer listener, List<TlsOffer> next, long now, IReadOnlyList<string>? retired = null)
     {
         // A port that closes or loses TLS has its own warning.
         var successors = next.FindAll(l => l.Ports.Any(listener.Ports.Contains));
@@ -98,7 +101,7 @@ public static class CertificateWarnings
                let wasPlaceholder = c.Chain == ChainKind.SelfSigned && !staysSelfSigned
                where c.NotAfter >= now && !wasPlaceholder
                from name in c.Names
-               where !TlsOffer.Covers(names, name)
+               where !TlsOffer.Covers(names, name) && retired?.Contains(name) != true
                select $"{name} loses its certificate, which was in {c.File}";
     }
 

@@ -271,12 +271,13 @@ internal sealed class FileSteps(ApplyServices services, DaemonContext daemon, IA
             }
 
             return (Response: staged with { Trial = askCandidates?.Invoke(builder.Served, tree) }, stage.Lines);
-        }, staged => respond(WithLosses(staged.Response, setup, staged.Lines)),
+        }, staged => respond(WithLosses(staged.Response, setup, staged.Lines, request.RetiredNames ?? [])),
         error => respond(own with { Error = error }));
     }
 
     /// <param name="output">What the check has written, or null if the balancer would not be reloaded.</param>
-    private FileResponse WithLosses(FileResponse staged, BalancerSetup setup, string[]? output)
+    private FileResponse WithLosses(
+        FileResponse staged, BalancerSetup setup, string[]? output, IReadOnlyList<string> retired)
     {
         if (output is null)
         {
@@ -288,7 +289,7 @@ internal sealed class FileSteps(ApplyServices services, DaemonContext daemon, IA
         var renewals = CertificateWarnings.Renewals(running, output, now);
         return staged with
         {
-            LostCertificates = CertificateWarnings.Losses(running, output, now),
+            LostCertificates = CertificateWarnings.Losses(running, output, now, retired),
             Warnings = [.. staged.Warnings!, .. _context.ReloadLosses(setup.Resource, output)],
             Renewals = [.. renewals.Select(static renewal => new CertificateRenewal(renewal.File, renewal.NotAfter))],
         };

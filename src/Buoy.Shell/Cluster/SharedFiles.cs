@@ -14,7 +14,7 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
     /// <param name="namesOnly">If true, only the names of differing files are printed.</param>
     public bool Diff(FileRequest what, bool namesOnly = false)
     {
-        var responses = Require(Call(FileCommand.Compare, Pack(FileCommand.Pack, what).Request));
+        var responses = Compare(what);
         var others = responses.FindAll(static r => r.Difference.Length > 0);
         others.ForEach(r => output.Write(
             namesOnly ? $"{what.File} differs on {r.Node}\n" : Terminal.TerminalSecrets.ForOutput(r.Difference)));
@@ -28,6 +28,10 @@ public sealed class SharedFiles(ControlConnection daemon, TextWriter output)
         Offline(what, responses).ForEach(node => output.Write($"{node} is offline and was not compared.\n"));
         return others.Count == 0;
     }
+
+    /// <summary>Returns how each node's disk differs from this node's, and from what the node serves.</summary>
+    public List<FileResponse> Compare(FileRequest what) =>
+        Require(Call(FileCommand.Compare, Pack(FileCommand.Pack, what).Request));
 
     /// <summary>Writes one file on the other nodes.</summary>
     public void Copy(FileRequest what)

@@ -146,6 +146,7 @@ internal sealed class PendingApply(long id, ApplyRequest request)
         Draft = Draft.Tree is { } tree ? new(facts.NameOf(self), tree) : null,
         ExpectedAddresses = request.IsForced ? null : Draft.ExpectedAddresses,
         IsDryRun = request.IsDryRun,
+        RetiredNames = request.RetiredNames,
         NeedsTrial = request.IsDryRun
             || (How is RevisionCause.Apply or RevisionCause.Reload or RevisionCause.Return && !HasConsent(facts)),
     };

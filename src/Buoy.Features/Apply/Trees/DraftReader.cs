@@ -58,6 +58,11 @@ internal sealed class DraftReader(TreeBuilder builder, DiskNotes notes, FileStor
             return new($"{ApplyTexts.Overtaken(overtaken.Path)}\n{ApplyTexts.Unchanged}");
         }
 
+        if (request.OnlyEdits is { } own && edits.Find(edit => IsForeign(edit, own)) is { } foreign)
+        {
+            return new($"{foreign.Path} has changes that this command has not made\n{ApplyTexts.Unchanged}");
+        }
+
         var refused = order.Refusals.Of(edits);
         var heldBack = edits.FindAll(edit => IsHeldBack(edit, order, refused.GetValueOrDefault(edit.Path)));
         var carried = edits.Except(heldBack).ToList();
@@ -101,6 +106,10 @@ internal sealed class DraftReader(TreeBuilder builder, DiskNotes notes, FileStor
 
     private DiskNoteKind? NoteOf(ChangedFile edit) =>
         builder.Local.Contains(edit.Path) ? null : notes.Of(edit.Path, edit.Digest);
+
+    /// <summary>An edit of an outdated file is foreign too, because it would take a later commit back.</summary>
+    private bool IsForeign(ChangedFile edit, IReadOnlyList<OwnEdit> own) =>
+        NoteOf(edit) != DiskNoteKind.Outdated && !own.Contains(new(edit.Path, edit.Was ?? "", edit.Digest));
 
     private bool IsHeldBack(ChangedFile edit, PackFiles order, Refusal? refusal)
     {
