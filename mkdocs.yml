@@ -26,6 +26,7 @@ nav:
       - docs/checklist.md
   - Operate:
       - docs/status.md
+      - docs/daily.md
       - docs/traffic.md
       - docs/console.md
       - docs/changes.md
@@ -67,6 +68,7 @@ nav:
       - docs/reference/checks.md
       - docs/reference/probes.md
       - docs/reference/traffic.md
+      - docs/reference/edits.md
       - docs/reference/trial.md
       - docs/reference/alerts.md
       - docs/reference/drill.md

@@ -12,7 +12,7 @@ public sealed class CommandTreeTests
     {
         ["status"] = 3, ["top"] = 102, ["history"] = 1, ["explain"] = 66, ["drill"] = 2, ["diff"] = 2, ["apply"] = 1,
         ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102, ["scale"] = 1, ["node"] = 3, ["move"] = 3,
-        ["server"] = 3, ["address"] = 3, ["revisions"] = 3, ["traffic"] = 3,
+        ["server"] = 3, ["address"] = 3, ["revisions"] = 3, ["traffic"] = 3, ["site"] = 3, ["deploy"] = 3,
     };
 
     /// <summary>These work without a daemon. A new command must be in one of the two lists.</summary>
@@ -39,8 +39,15 @@ public sealed class CommandTreeTests
         if (!Independent.Contains(name))
         {
             // Nagios reads only standard output.
-            var alone = Run(name == "explain" ? [name, "address"] : name == "disconnect" ? [name, "::2"]
-                : name == "scale" ? [name, "in"] : name is "node" or "server" or "address" ? [name, "list"] : [name]);
+            var alone = Run(name switch
+            {
+                "explain" => [name, "address"],
+                "disconnect" => [name, "::2"],
+                "scale" => [name, "in"],
+                "deploy" => [name, "web", "--each", "true"],
+                "node" or "server" or "address" or "site" => [name, "list"],
+                _ => [name],
+            });
             Assert.Equal(Clients[name], alone.Status);
             Assert.Contains("to start it: systemctl start buoy", name == "status" ? alone.Output : alone.Errors);
             Assert.DoesNotContain("cibadmin", alone.Errors);

@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Language;
 /// Splits one line into words: quoting, escapes and environment variables of the configuration manual, 2.2 and 2.3.
 /// Bytes are kept as Latin-1 characters, so that nothing is lost whatever the file's encoding.
 /// </summary>
-internal static class LineReader
+public static class LineReader
 {
     /// <summary>The maximum number of words that HAProxy accepts on a line.</summary>
     public const int MaxWords = 64;

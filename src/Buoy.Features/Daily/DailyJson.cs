@@ -6,6 +6,7 @@ namespace Buoy.Features.Daily;
 [JsonSourceGenerationOptions(WriteIndented = true, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(List<ListedNode>))]
 [JsonSerializable(typeof(List<ListedServer>))]
+[JsonSerializable(typeof(List<Sites.ListedSite>))]
 [JsonSerializable(typeof(List<Alerts.ListedRecipient>))]
 [JsonSerializable(typeof(List<Apply.ListedRevision>))]
 [JsonSerializable(typeof(List<Service.Verdicts.FloatingIpSummary>))]

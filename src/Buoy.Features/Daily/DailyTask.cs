@@ -49,6 +49,20 @@ internal sealed class DailyTask : IDisposable
         }
     }
 
+    /// <summary>Opens a file that only one process can have open. It is free again when that process ends.</summary>
+    public static FileStream Lock(string path, string otherwise)
+    {
+        const int WouldBlock = 11;
+        try
+        {
+            return new(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        }
+        catch (IOException e) when (e.HResult == WouldBlock)
+        {
+            throw Refusal(otherwise);
+        }
+    }
+
     public static string Unknown(string kind, string name, IReadOnlyList<string> known) =>
         $"there is no {kind} '{name}'; " + (NameSuggestions.DidYouMean(name, known)
             ?? $"the cluster has {string.Join(", ", known.Take(10).DefaultIfEmpty("none"))}");

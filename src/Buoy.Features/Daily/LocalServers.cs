@@ -6,6 +6,18 @@ using Buoy.Shell.Top;
 
 namespace Buoy.Features.Daily;
 
+/// <summary>What a server's clients have got, by the counters of one balancer.</summary>
+/// <param name="Failed">Responses with 5xx, and requests that the server has not responded to.</param>
+/// <param name="Refused">Responses with 4xx.</param>
+internal readonly record struct ServerCounts(long Requests, long Failed, long Refused)
+{
+    public static ServerCounts operator +(ServerCounts a, ServerCounts b) =>
+        new(a.Requests + b.Requests, a.Failed + b.Failed, a.Refused + b.Refused);
+
+    public static ServerCounts operator -(ServerCounts a, ServerCounts b) =>
+        new(a.Requests - b.Requests, a.Failed - b.Failed, a.Refused - b.Refused);
+}
+
 /// <param name="Connections">The number of connections that carry a request or a TCP stream.</param>
 internal sealed record ListedServer(string Name, string Address, string State, int Connections, string Check)
 {
@@ -28,6 +40,18 @@ internal sealed record ListedServer(string Name, string Address, string State, i
     /// <summary>Whether it is one of several server lines that are filled with the addresses of one DNS name.</summary>
     internal bool IsDnsSlot { get; init; }
 
+    internal bool IsBackup { get; init; }
+
+    /// <summary>The node whose balancer has reported it.</summary>
+    internal string Node { get; init; } = "";
+
+    internal ServerCounts Counts { get; init; }
+
+    /// <summary>Whether it is in maintenance or drains.</summary>
+    internal bool IsOut => State.Split(' ')[0] is "MAINT" or "DRAIN";
+
+    internal bool TakesClients => ServerPlan.IsUp(this) && Weight != 0;
+
     internal string Backend => Name.Split('/')[0];
 
     public static ListedServer Read(string line)
@@ -37,7 +61,10 @@ internal sealed record ListedServer(string Name, string Address, string State, i
         {
             Tracked = cells.ElementAtOrDefault(5) ?? "", IsDnsSlot = cells.ElementAtOrDefault(6) == bool.TrueString,
             Weight = int.TryParse(cells.ElementAtOrDefault(7), out int weight) ? weight : null,
+            IsBackup = cells.ElementAtOrDefault(8) == bool.TrueString, Counts = new(Count(9), Count(10), Count(11)),
         };
+
+        long Count(int cell) => long.TryParse(cells.ElementAtOrDefault(cell), out long count) ? count : 0;
     }
 
     public string[] Cells() =>
@@ -81,7 +108,17 @@ internal static class LocalServers
         let connections = row.Sessions + older.GetValueOrDefault(row.Address)
         let name = $"{row.Proxy}/{row.Name}"
         select $"{name}\t{row.Address}\t{row.State}\t{connections}\t{row.Check}\t{row.Tracked}\t"
-            + $"{slots.Contains(name)}\t{row.Weight}\n");
+            + $"{slots.Contains(name)}\t{row.Weight}\t{row.IsBackup}\t{row.Requests}\t"
+            + $"{(row.Http5xx ?? 0) + row.ServerErrors}\t{row.Http4xx}\n");
+
+    /// <summary>Returns a <see cref="FreshResult"/> for each server.</summary>
+    /// <param name="ms">Only checks that began within this time count.</param>
+    public static string Check(string[] names, uint ms) => string.Concat(
+        from socket in Sockets()
+        from row in Rows(socket, names)
+        let name = $"{row.Proxy}/{row.Name}"
+        let reply = BalancerState.Call(socket, $"check server {name} {ms}", LimitMs) ?? "the balancer does not respond"
+        select $"{name}\t{reply.Split('\n')[0]}\n");
 
     /// <summary>
     /// Sets the servers' state and returns an empty string. Throws <see cref="IOException"/> if a balancer refuses or

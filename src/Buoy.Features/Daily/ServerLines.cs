@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Balancer.Health;
 
 namespace Buoy.Features.Daily;
 
@@ -29,6 +30,32 @@ internal static class ServerLines
     /// </summary>
     public static bool IsBack(ListedServer line, List<ListedServer> all) => line.State is "UP" or "no check"
         || all.Exists(other => other.State == "UP" && other.Backend == line.Backend && HaveSameAddress(line, other));
+
+    /// <summary>
+    /// Returns the check that <c>ready</c> still waits for, or null. A named server must pass, through its line or
+    /// another of that backend. Any other line needs only a result, because its check may fail by design, as that of a
+    /// database's replica in the backend of the primary does.
+    /// </summary>
+    public static string? AwaitedCheck(ServerStateRequest order, List<ListedServer> lines, List<FreshResult> results)
+    {
+        var byLine = results.ToLookup(static result => result.Name);
+        bool HasPassed(ListedServer line) => byLine.Contains(line.Name)
+            && byLine[line.Name].All(static result => result.Verdict is FreshVerdict.Passed or FreshVerdict.Unchecked);
+        bool HasResult(ListedServer line) => byLine.Contains(line.Name)
+            && byLine[line.Name].All(static result => result.Verdict != FreshVerdict.Pending);
+        bool HasPassedBeside(ListedServer line) => lines.Exists(
+            other => other.Backend == line.Backend && HaveSameAddress(line, other) && HasPassed(other));
+        bool IsSettled(ListedServer line) =>
+            HasPassed(line) || (HasResult(line) && (!order.Has(line.Name) || HasPassedBeside(line)));
+
+        if (lines.Find(line => !IsSettled(line)) is not { } late)
+        {
+            return null;
+        }
+
+        var last = byLine[late.Name].FirstOrDefault(static result => result.Verdict != FreshVerdict.Passed);
+        return $"{late.Name} to pass new checks; the last: {last?.Status ?? "no balancer reports it"}";
+    }
 
     /// <summary>
     /// Compares only real addresses with a port. Free slots and unresolved names share a placeholder address, and a

@@ -15,6 +15,7 @@ namespace Buoy.Features.Relay;
 internal static class NodeRequests
 {
     public const string Servers = "servers", SetState = "set-state", Disable = "disable", Describe = "describe";
+    public const string CheckServers = "check-servers";
     private const string Leave = "leave";
 
     /// <summary>The prefix of a successful response. Any other response is the message of an exception.</summary>
@@ -42,6 +43,8 @@ internal static class NodeRequests
     {
         [Servers, var names] => Done + LocalServers.List(names.Split(',', StringSplitOptions.RemoveEmptyEntries)),
         [SetState, var names, var state] => Done + LocalServers.SetState(names.Split(','), state),
+        [CheckServers, var names, var ms] when uint.TryParse(ms, out uint length) =>
+            Done + LocalServers.Check(names.Split(','), length),
         [Describe] => Done + Backups.NodeDescription.OfThisNode(NodeFiles.Corosync),
         [Disable] => Done + DisableHere(),
         [Leave] => StopHere(),

@@ -70,24 +70,7 @@ internal static class InitCommand
             Description = "a web site's names: writes a haproxy.cfg that serves it, in plain HTTP unless --cert or "
                 + "--acme is given", HelpName = "NAME...", AllowMultipleArgumentsPerToken = true,
         };
-        var servers = new Option<string[]>("--server")
-        {
-            Description = "with --site: its web servers, which speak plain HTTP", HelpName = "IP:PORT...",
-            AllowMultipleArgumentsPerToken = true,
-        };
-        var cert = new Option<string?>("--cert")
-        {
-            Description = "with --site: its certificate and chain, in PEM", HelpName = "FILE",
-        };
-        var key = new Option<string?>("--key")
-        {
-            Description = "with --cert: the key, unless that file has it", HelpName = "FILE",
-        };
-        var acme = new Option<string?>("--acme")
-        {
-            Description = "with --site: get the certificate from Let's Encrypt, and agree to its terms",
-            HelpName = "MAIL",
-        };
+        var siteOptions = new SiteArguments("with --site: ");
         var force = new Option<bool>("--force")
         {
             Description = "take the floating IP without trying it first, and a certificate that browsers would refuse",
@@ -97,15 +80,15 @@ internal static class InitCommand
                 + "and prints the command with which the next node joins. Files that exist are left as they are. "
                 + "It can be repeated, and fails if its options contradict the existing cluster.")
         {
-            address, site, servers, cert, key, acme, service, kubernetes, gateway, crm, cluster, node, alone, bgp,
+            address, site, siteOptions.Servers, siteOptions.Cert, siteOptions.Key, siteOptions.Acme,
+            service, kubernetes, gateway, crm, cluster, node, alone, bgp,
             ownAs, peerAs, allActive, force,
         };
         root.SetAction(p =>
         {
             var routing = new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs));
             string[]? further = p.GetResult(allActive) is null ? null : p.GetValue(allActive) ?? [];
-            var web = new SiteOptions(
-                p.GetValue(site) ?? [], p.GetValue(servers) ?? [], p.GetValue(cert), p.GetValue(key), p.GetValue(acme));
+            var web = siteOptions.Read(p, p.GetValue(site) ?? []);
             return Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
                 p.GetValue(alone), routing, p.GetValue(gateway), p.GetValue(kubernetes) ?? [],
                 p.GetValue(service) ?? [], further, web, p.GetValue(force));

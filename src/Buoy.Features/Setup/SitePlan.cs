@@ -17,17 +17,27 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
 {
     private const int BadRequest = 400;
 
+    /// <summary>The port at which clients arrive, or null for the usual one.</summary>
+    public int? Port { get; init; }
+
     private byte[] Config => Encoding.UTF8.GetBytes(Site.HaproxyCfg());
 
     /// <summary>Throws <see cref="FormatException"/> with a message for the user, or what reading throws.</summary>
     /// <param name="force">Whether a certificate that browsers would refuse is taken with a warning.</param>
-    public static SitePlan Make(WebSite site, SiteOptions options, UdpAddress floating, bool force)
+    public static SitePlan Make(WebSite site, SiteOptions options, UdpAddress floating, bool force) =>
+        Check(site, options, [floating], force, static plan => plan.RefuseOtherFiles());
+
+    /// <summary>Checks the certificate and asks the servers, whatever haproxy.cfg will have the site.</summary>
+    /// <param name="checkFiles">It gets the plan before anything slow is done.</param>
+    public static SitePlan Check(
+        WebSite site, SiteOptions options, IEnumerable<UdpAddress> floating, bool force,
+        Action<SitePlan>? checkFiles = null)
     {
         RefuseLoop(site, floating);
         byte[]? pem = options.Cert is null ? null : SiteCheck.ReadPem(options.Cert, options.Key);
         string source = options.Key is null ? $"{options.Cert}" : $"{options.Cert} + {options.Key}";
         var plan = new SitePlan(site, pem, IsSelfSigned: false, []);
-        plan.RefuseOtherFiles();
+        checkFiles?.Invoke(plan);
         var certificate = SiteCheck.Run(site, pem, source);
         if (certificate is not null)
         {
@@ -123,7 +133,8 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
     internal Probe ProbeFor(string address, bool isRouted)
     {
         var serving = Servers.Where(static s => s.Failure is null).ToList();
-        return new($"{(Site.HasTls ? "https" : "http")}://{Site.Names[0]}/", address)
+        string port = Port is null || Port == Site.Ports[^1] ? "" : $":{Port}";
+        return new($"{(Site.HasTls ? "https" : "http")}://{Site.Names[0]}{port}/", address)
         {
             Text = serving.Select(static s => s.Text).Distinct().ToList() is [var text] ? text : null,
             Status = serving.Select(static s => s.Status).Distinct().ToList() is [> BadRequest and var code]
@@ -147,9 +158,9 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
 
     private static bool Has(string path, byte[] content) => File.ReadAllBytes(path).AsSpan().SequenceEqual(content);
 
-    private static void RefuseLoop(WebSite site, UdpAddress floating)
+    private static void RefuseLoop(WebSite site, IEnumerable<UdpAddress> floating)
     {
-        var own = UdpInterfaces.List().Select(static i => i.Address).Append(floating).ToList();
+        var own = UdpInterfaces.List().Select(static i => i.Address).Concat(floating).ToList();
         bool IsOwn(IPAddress ip) => IPAddress.IsLoopback(ip) || own.Exists(a => a == UdpAddress.Parse($"{ip}"));
         if (site.Servers.FirstOrDefault(s => site.Ports.Contains(s.Port) && IsOwn(s.Address)) is { } server)
         {

@@ -4,10 +4,13 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Features.Setup;
 
-/// <summary>The options of <c>buoy init --site</c>, as they were typed.</summary>
+/// <summary>The options of <c>buoy init --site</c> or <c>buoy site add</c>, as they were typed.</summary>
 internal sealed record SiteOptions(string[] Names, string[] Servers, string? Cert, string? Key, string? Acme)
 {
     public bool AreGiven => Names.Length > 0 || Servers.Length > 0 || (Cert ?? Key ?? Acme) is not null;
+
+    /// <summary>What messages call one of the names.</summary>
+    public string NamesAre { get; init; } = "--site";
 }
 
 /// <summary>
@@ -23,8 +26,15 @@ internal sealed partial record WebSite(
     /// <summary>Without a timeout of its own a check has 2 s, and a slow first page would leave no server up.</summary>
     public const int CheckSeconds = 5;
 
-    private const string Challenge = "http-request return status 200 content-type text/plain lf-string "
-        + "\"%[path,field(-1,/)].%[path,field(-1,/),map(virt@acme)]\\n\" if challenge";
+    public const string AcmeName = "letsencrypt", AcmeMap = "virt@acme", ChallengePath = "/.well-known/acme-challenge/";
+
+    public const string Experimental = "expose-experimental-directives", TlsOptions = "ssl alpn h2,http/1.1";
+
+    private const string Redispatch = "option redispatch 1", ConnectTimeout = "timeout connect 2s",
+        ServerTimeout = "timeout server 1m", TunnelTimeout = "timeout tunnel 1h";
+
+    /// <summary>The lines of the defaults that a site's backend depends on.</summary>
+    public static string[] BackendDefaults => [Redispatch, ConnectTimeout, ServerTimeout, TunnelTimeout];
 
     public bool HasIpv6 { get; init; }
 
@@ -61,7 +71,7 @@ internal sealed partial record WebSite(
         }
 
         var names = options.Names.Select(name => ParseName(name, options)).Distinct();
-        var servers = options.Servers.Select(ParseServer).Distinct();
+        var servers = options.Servers.Select(static server => ParseServer(server, "--server")).Distinct();
         bool hasTls = (options.Cert ?? options.Acme) is not null;
         return new([.. names], [.. servers], hasTls, options.Acme);
     }
@@ -70,13 +80,51 @@ internal sealed partial record WebSite(
     /// <param name="certificate">The file that has the certificate and its key.</param>
     public string HaproxyCfg(string certificate = Certificate)
     {
-        IEnumerable<string>[] sections = [Global(), Defaults(), Acme(), Redirect(), Frontend(certificate), Backend()];
+        List<string> backend = ["backend web", .. BackendLines("web")];
+        IEnumerable<string>[] sections =
+            [Global(), Defaults(), AcmeSection(), Redirect(), Frontend(certificate), backend];
         var texts = sections.Select(static lines => string.Concat(lines.Select(static line => line + "\n")));
         return string.Join('\n', texts.Where(static text => text.Length > 0));
     }
 
-    private static string ParseName(string typed, SiteOptions options)
+    /// <summary>The lines of its backend, without the header.</summary>
+    /// <param name="stem">The servers' names are this word and a number.</param>
+    public List<string> BackendLines(string stem) =>
+    [
+        "  balance roundrobin",
+        "  # Every 2 s. A server that gives no response in time, or a status from 500, gets no clients.",
+        "  option httpchk",
+        $"  timeout check {CheckSeconds}s",
+        $"  http-check send meth GET uri / ver HTTP/1.1 hdr Host {Names[0]}",
+        "  http-check expect status 200-499",
+        .. Servers.Select((server, index) => $"  server {stem}{index + 1} {server} check"),
+    ];
+
+    public List<string> AcmeSection() => Contact is null ? [] :
+    [
+        $"acme {AcmeName}",
+        "  directory https://acme-v02.api.letsencrypt.org/directory",
+        $"  contact {Contact}",
+        $"  map {AcmeMap}",
+    ];
+
+    /// <summary>The rule that responds to a challenge, without its condition.</summary>
+    public static string ChallengeResponse(string map) => "http-request return status 200 content-type text/plain "
+        + $"lf-string \"%[path,field(-1,/)].%[path,field(-1,/),map({map})]\\n\"";
+
+    public static string[] ForwardingLines(string scheme) =>
+    [
+        "  # Servers learn the client's address and protocol. What a client claims in these headers is dropped.",
+        "  http-request del-header Forwarded",
+        "  http-request del-header X-Real-IP",
+        "  http-request del-header X-Forwarded- -m beg",
+        "  http-request set-header X-Forwarded-For %[src]",
+        $"  http-request set-header X-Forwarded-Proto {scheme}",
+    ];
+
+    public static string ParseName(string typed, SiteOptions options)
     {
+        string given = $"{options.NamesAre} is '{typed}'";
         bool isOrdered = options.Acme is not null;
         if (typed.StartsWith("*.", StringComparison.Ordinal))
         {
@@ -84,30 +132,30 @@ internal sealed partial record WebSite(
                 ? "--acme proves a name by HTTP-01, which cannot obtain a wildcard. List each name, or get the "
                     + "certificate with certbot's DNS plugin and give --cert"
                 : $"expected a name that clients use, such as www{typed[1..]}";
-            throw new FormatException($"--site is '{typed}': {advice}");
+            throw new FormatException($"{given}: {advice}");
         }
 
         // Without ICU, .NET cannot compose a letter and its accent, and would encode another name.
         if (typed.AsSpan().ContainsAnyInRange('\u0300', '\u036f'))
         {
-            throw new FormatException($"--site is '{typed}', with a letter and its accent as two characters. Expected "
+            throw new FormatException($"{given}, with a letter and its accent as two characters. Expected "
                 + "them as one, or the name's form with xn--");
         }
 
         string name = ToAscii(typed).ToLowerInvariant();
         if (!HostName().IsMatch(name))
         {
-            throw new FormatException($"--site is '{typed}', expected a host name, as in www.example.com");
+            throw new FormatException($"{given}, expected a host name, as in www.example.com");
         }
 
         if (IPAddress.IsValid(name) && (options.Cert ?? options.Acme) is not null)
         {
-            throw new FormatException($"--site is '{typed}', expected the host name that the certificate is for");
+            throw new FormatException($"{given}, expected the host name that the certificate is for");
         }
 
         if (isOrdered && !name.Contains('.'))
         {
-            throw new FormatException($"--site is '{typed}', but --acme needs a public name, as in www.example.com");
+            throw new FormatException($"{given}, but --acme needs a public name, as in www.example.com");
         }
 
         return name;
@@ -127,14 +175,15 @@ internal sealed partial record WebSite(
     }
 
     /// <summary>A host name is refused, because a balancer that cannot look it up does not start.</summary>
-    private static IPEndPoint ParseServer(string typed)
+    /// <param name="label">What a message calls it.</param>
+    public static IPEndPoint ParseServer(string typed, string label)
     {
         // .NET also takes short and octal forms, in which a mistyped 192.168.4:80 would be another machine.
         bool isValid = IPEndPoint.TryParse(typed, out var server) && server.Port > 0 && !typed.Contains('%');
         if (!isValid || (typed[0] != '[' && typed != $"{server}"))
         {
             throw new FormatException(
-                $"--server is '{typed}', expected IP:PORT, as in 192.0.2.21:8080 or [2001:db8::21]:8080");
+                $"{label} is '{typed}', expected IP:PORT, as in 192.0.2.21:8080 or [2001:db8::21]:8080");
         }
 
         return server!;
@@ -151,7 +200,7 @@ internal sealed partial record WebSite(
         if (Contact is not null)
         {
             yield return "  # HAProxy counts ACME as experimental.";
-            yield return "  expose-experimental-directives";
+            yield return $"  {Experimental}";
         }
 
         if (IsAllActive)
@@ -168,27 +217,16 @@ internal sealed partial record WebSite(
         "  mode http",
         "  option httplog",
         "  # If a server cannot be reached, the next try goes to another one.",
-        "  option redispatch 1",
-        "  timeout connect 2s",
+        $"  {Redispatch}",
+        $"  {ConnectTimeout}",
         "  timeout client 1m",
-        "  timeout server 1m",
+        $"  {ServerTimeout}",
+        "  # A WebSocket may be silent for an hour.",
+        $"  {TunnelTimeout}",
         "  # A client has 10 s for a request's headers, and a minute between requests.",
         "  timeout http-request 10s",
         "  timeout http-keep-alive 1m",
     ];
-
-    private IEnumerable<string> Acme()
-    {
-        if (Contact is null)
-        {
-            yield break;
-        }
-
-        yield return "acme letsencrypt";
-        yield return "  directory https://acme-v02.api.letsencrypt.org/directory";
-        yield return $"  contact {Contact}";
-        yield return "  map virt@acme";
-    }
 
     private List<string> Redirect()
     {
@@ -202,8 +240,8 @@ internal sealed partial record WebSite(
         if (Contact is not null)
         {
             lines.Add("  # Let's Encrypt asks here before it issues or renews the certificate.");
-            lines.Add("  acl challenge path_beg /.well-known/acme-challenge/");
-            lines.Add($"  {Challenge}");
+            lines.Add($"  acl challenge path_beg {ChallengePath}");
+            lines.Add($"  {ChallengeResponse(AcmeMap)} if challenge");
         }
 
         lines.Add("  http-request redirect scheme https code 301");
@@ -217,12 +255,7 @@ internal sealed partial record WebSite(
         [
             $"frontend {scheme}",
             .. Listeners(certificate),
-            "  # Servers learn the client's address and protocol. What a client claims in these headers is dropped.",
-            "  http-request del-header Forwarded",
-            "  http-request del-header X-Real-IP",
-            "  http-request del-header X-Forwarded- -m beg",
-            "  http-request set-header X-Forwarded-For %[src]",
-            $"  http-request set-header X-Forwarded-Proto {scheme}",
+            .. ForwardingLines(scheme),
             "  default_backend web",
         ];
     }
@@ -239,8 +272,8 @@ internal sealed partial record WebSite(
             return Binds(443, $" ssl crt {certificate} alpn h2,http/1.1");
         }
 
-        string order = $"  ssl-f-use crt {certificate} acme letsencrypt domains {string.Join(',', Names)}";
-        return [.. Binds(443, " ssl alpn h2,http/1.1"), order];
+        string order = $"  ssl-f-use crt {certificate} acme {AcmeName} domains {string.Join(',', Names)}";
+        return [.. Binds(443, $" {TlsOptions}"), order];
     }
 
     /// <summary>Each family has its own socket, so that servers and logs see IPv4 clients in the usual form.</summary>
@@ -249,18 +282,6 @@ internal sealed partial record WebSite(
         string ipv4 = $"  bind :{port}{settings}";
         return HasIpv6 ? [ipv4, $"  bind [::]:{port} v6only{settings}"] : [ipv4];
     }
-
-    private List<string> Backend() =>
-    [
-        "backend web",
-        "  balance roundrobin",
-        "  # Every 2 s. A server that gives no response in time, or a status from 500, gets no clients.",
-        "  option httpchk",
-        $"  timeout check {CheckSeconds}s",
-        $"  http-check send meth GET uri / ver HTTP/1.1 hdr Host {Names[0]}",
-        "  http-check expect status 200-499",
-        .. Servers.Select(static (server, index) => $"  server web{index + 1} {server} check"),
-    ];
 
     [GeneratedRegex(@"\A(?=.{1,253}\z)([a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?(\.(?!\z)|\z))+\z")]
     private static partial Regex HostName();

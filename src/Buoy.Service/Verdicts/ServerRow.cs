@@ -27,6 +27,10 @@ public sealed record ServerRow(string Proxy, string Name, string State, int Sess
     /// <summary>The total number of 5xx responses, or null in <c>mode tcp</c>.</summary>
     public long? Http5xx { get; init; }
 
+    public long Http4xx { get; init; }
+
+    public bool IsBackup { get; init; }
+
     /// <summary>The total number of failed connections to servers and of failed responses.</summary>
     public long ServerErrors { get; init; }
 

@@ -33,6 +33,8 @@ public static class StatCsv
             CheckText = string.Join(": ", check.Where(static part => part != "")),
             Requests = Number(Number("hrsp_5xx") is null ? "stot" : "req_tot") ?? 0,
             Http5xx = Number("hrsp_5xx"),
+            Http4xx = Number("hrsp_4xx") ?? 0,
+            IsBackup = Number("bck") > 0,
             ServerErrors = (Number("econ") ?? 0) + (Number("eresp") ?? 0),
         };
 

@@ -6,6 +6,7 @@ using Buoy.Features.Backups;
 using Buoy.Features.Check;
 using Buoy.Features.Daily;
 using Buoy.Features.Demo;
+using Buoy.Features.Deploy;
 using Buoy.Features.Draining;
 using Buoy.Features.Drill;
 using Buoy.Features.Invocation;
@@ -15,6 +16,7 @@ using Buoy.Features.Probes;
 using Buoy.Features.Protection;
 using Buoy.Features.Scale;
 using Buoy.Features.Setup;
+using Buoy.Features.Sites;
 using Buoy.Features.Status;
 using Buoy.Features.Traffic;
 using Buoy.Features.Web;
@@ -57,8 +59,12 @@ internal static class CommandTree
             ApplyCommand.Diff, ApplyCommand.DiffFailed),
         new("revisions", "list the sets of those files that have served clients", RevisionsCommand.Create),
         new("reload", "load a changed haproxy.cfg without failing a request", ReloadCommand.Create),
-        new("server drain | ready | ...", "list servers, or take one out for a deployment and back",
-            ServerCommand.Create),
+        new("site add | remove | ...", "list web sites, or add one to haproxy.cfg or remove it",
+            static () => SiteCommand.Create()),
+        new("server add | drain | ...", "list servers, add or remove one, or take one out and back",
+            static () => ServerCommand.Create(ServerEditCommands.All())),
+        new("deploy BACKEND --each CMD", "run a command for one server after the other, while the rest serve",
+            DeployCommand.Create),
         new("node standby | online | ...", "list nodes, take one out of service and back, or remove it",
             NodeCommand.Create),
         new("move [NODE]", "move the floating IP to another node", MoveCommand.Create),

@@ -7,11 +7,8 @@ for host in 21 22 23 24; do ip address add "192.168.4.$host/32" dev lo; done
 ip address add 203.0.113.5/32 dev lo
 python3 "$0/recipes/servers.py" &
 until_true curl -s -m 30 -o /dev/null 192.168.4.24:8080
-for name in site:www shop:shop; do
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=${name#*:}.example.com" \
-    -keyout - 2>/dev/null >"${name%:*}.pem"
-done
-cat site.pem shop.pem >trusted
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=www.example.com -keyout - \
+  2>/dev/null >site.pem
 echo "<h1>Back soon</h1>" >maintenance.html
 here=$0 site=https://www.example.com
 
@@ -24,7 +21,7 @@ start() { # start [TITLE...]: ends the previous balancer, and runs the site with
   until_true test -S sock
   up 80
 }
-visit() { get --interface "$source" --cacert trusted --connect-to ::127.0.0.1: "$@"; }
+visit() { get --interface "$source" --cacert site.pem --connect-to ::127.0.0.1: "$@"; }
 codes() { visit -o /dev/null -w '%{http_code}\n' "$@"; }
 is_down() { api show stat | grep -q "^web,$1,.*,DOWN,"; }
 distinct() { sorted | uniq | xargs; }
@@ -43,11 +40,6 @@ health_checks() {
   visit "$site/[1-4]" | distinct
   get -o /dev/null 192.168.4.21:8080/recover
   api set server web/web1 health up
-}
-two_sites() {
-  for name in www shop; do
-    visit -H "Host: ${name^^}.example.com:443" "https://$name.example.com/[1-20]" | distinct
-  done
 }
 routing() { visit "$site/{api,api/users,apiary}" | sed 's/2[12]/web/' | xargs; }
 sticky_sessions() {
@@ -81,7 +73,7 @@ maintenance_page() {
   visit -w '%{http_code} %{content_type}\n' $site
 }
 
-recipes=("health_checks:Health checks" "two_sites:Two sites on one address" "routing:Routing by path"
+recipes=("health_checks:Health checks" "routing:Routing by path"
   "sticky_sessions:Sticky sessions" "rate_limit:A rate limit" "address:The client's address"
   "address_in_tcp:The client's address in TCP" "websockets:WebSockets" "maintenance_page:A maintenance page")
 try() { # try NUMBER: each recipe has its own client, so that the rate limit does not add them up
@@ -114,9 +106,6 @@ grep '^## ' "$0/../../docs/recipes.md" | cut -c4- | grep -vxFf <(printf '%s\n' "
 #> x-forwarded-for=127.0.0.9 x-forwarded-proto=https
 #> Health checks:
 #> 22
-#> Two sites on one address:
-#> 21 22
-#> 23 24
 #> Routing by path:
 #> 23 23 web
 #> Sticky sessions:

@@ -1,0 +1,182 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Features.Sites;
+using Buoy.Features.Sites.Editing;
+
+namespace Buoy.Cluster.Tests.Sites;
+
+public sealed class SiteEditTests
+{
+    private const string Shop = "shop.test.example";
+
+    private static readonly string[] Kinds = ["plain", "cert", "acme"];
+
+    /// <summary>The kinds of sites for which a style has no single right place. All others must be edited.</summary>
+    private static readonly Dictionary<string, string> Ambiguous = new()
+    {
+        ["conditional-route"] = "plain cert acme", ["host-map"] = "plain", ["host-allow-list"] = "plain cert acme",
+        ["two-addresses"] = "plain cert acme", ["tls-passes-through"] = "cert acme",
+    };
+
+    private static string[] StyleNames =>
+        [.. Directory.GetFiles(EditedFile.Styles).Select(static f => Path.GetFileNameWithoutExtension(f)).Order()];
+
+    [Fact]
+    public void Styles_GetASiteAndComeBackWhole_OrAreRefusedWithTheLines() => Assert.All(StyleNames, static style =>
+    {
+        var refused = Kinds.Where(kind => RoundTrip(EditedFile.Style(style), kind) == "ambiguous");
+        Assert.Equal(Ambiguous.GetValueOrDefault(style, ""), string.Join(' ', refused));
+    });
+
+    [Fact]
+    public void Examples_GetASiteAndComeBackWhole_UnlessTheyHaveNoFrontendForIt()
+    {
+        string root = Buoy.Tests.SharedData.Repository;
+        var results =
+            from file in Directory.GetFiles(Path.Combine(root, "examples"), "haproxy.cfg", SearchOption.AllDirectories)
+            let folder = Path.GetDirectoryName(file)!
+            let lines = File.ReadAllLines(file).Where(static line => !line.Contains("errorfile"))
+            let text = string.Concat(lines.Select(line => $"{line}\n")).Replace("/etc/haproxy/", $"{folder}/")
+                .Replace("default-path config", $"default-path origin {folder}")
+            orderby folder
+            select $"{Path.GetFileName(folder)}: {string.Join(' ', Kinds.Select(kind => RoundTrip(text, kind)))}";
+        string[] withWebPort =
+        [
+            "bgp: edited edited edited", "http3: needs-tls edited ambiguous", "web-acme: needs-tls edited edited",
+        ];
+        Assert.Equal(withWebPort, results.Where(static result => !result.EndsWith("ambiguous ambiguous ambiguous")));
+    }
+
+    [Fact]
+    public void Sites_AddedAndRemovedInAnyOrder_GiveEachByteBack() => Assert.All(Enumerable.Range(1, 25), static seed =>
+    {
+        var random = new Random(seed);
+        string[] styles = [.. StyleNames.Except(Ambiguous.Keys)];
+        string text = AsSaved(EditedFile.Style(styles[random.Next(styles.Length)]), random);
+        using var file = new EditedFile(text);
+        string[] names = [.. Enumerable.Range(0, random.Next(1, 4)).Select(static n => $"site{n}.test.example")];
+        foreach (string name in names)
+        {
+            string kind = Kinds[random.Next(text.Contains("redirect scheme") ? 1 : 0, Kinds.Length)];
+            file.Add(EditedFile.Site(kind, random.Next(2) == 0 ? [name] : [name, $"www.{name}"]));
+        }
+
+        Assert.Equal(file.Text.ReplaceLineEndings(text.Contains('\r') ? "\r\n" : "\n"), file.Text);
+        Assert.Subset(ListedSite.Of(file.Read()).SelectMany(static site => site.Names).ToHashSet(), names.ToHashSet());
+        random.Shuffle(names);
+        Array.ForEach(names, name => file.Remove(name));
+        Assert.Equal(text, file.Text);
+    });
+
+    [Fact]
+    public void SecondSite_InTheFileOfInit_SharesItsAccountAndItsChallenges()
+    {
+        string first = EditedFile.Site("acme", "www.example.com").HaproxyCfg();
+        using var file = new EditedFile(first);
+        file.Add(EditedFile.Site("acme", Shop));
+        string certificate = Path.Combine(Path.GetDirectoryName(file.Path)!, $"{Shop}.pem");
+        string expected = first
+            .Replace("domains www.example.com\n",
+                $"domains www.example.com\n  ssl-f-use crt {certificate} acme letsencrypt domains {Shop}\n")
+            .Replace("  default_backend",
+                $"  use_backend {Shop} if {{ req.hdr(host),host_only -i {Shop} }}\n  default_backend");
+        Assert.StartsWith($"{expected}\nbackend {Shop}\n  balance roundrobin\n", file.Text);
+        Assert.All(file.Read().Config.Proxies, static proxy => Assert.Equal(3_600_000, proxy.Timeouts.Tunnel));
+    }
+
+    [Fact]
+    public void Route_ComesBeforeRulesOnThePath_AndTheChallengeBeforeTheRedirect()
+    {
+        using var paths = new EditedFile(EditedFile.Style("banners"));
+        paths.Add(EditedFile.Site("plain", Shop));
+        Assert.Contains($"-i {Shop} }}\n    # pictures\n    use_backend static", paths.Text);
+
+        using var certbot = new EditedFile(EditedFile.Style("certbot"));
+        certbot.Add(EditedFile.Site("acme", Shop));
+        Assert.Contains($"-i {Shop} }}\n    http-request redirect scheme https code 301 unless", certbot.Text);
+    }
+
+    [Fact]
+    public void HandWrittenSite_LosesItsAclItsRuleAndItsBackend_ButOnlyAsAWhole()
+    {
+        using var file = new EditedFile(EditedFile.Style("named-acls"));
+        var refusal = Assert.Throws<AmbiguousEditException>(() => file.Remove("wiki.example.org"));
+        Assert.Contains("docs.example.org", refusal.Message);
+        file.Remove("wiki.example.org", "docs.example.org");
+        Assert.DoesNotContain("wiki", file.Text);
+        Assert.Equal(["blog", "app"], ListedSite.Of(file.Read()).Select(static site => site.Backend));
+    }
+
+    [Theory]
+    [InlineData("use_backend blog if is_blog", "use_backend blog if is_blog { path /a }", null)]
+    [InlineData("use_backend blog if is_blog", "use_backend blog if is_blog || { path /a }", null)]
+    [InlineData("use_backend blog if is_blog", "use_backend blog unless is_blog", null)]
+    [InlineData("default_backend app", "default_backend blog", "backend blog\n    server")]
+    [InlineData("default_backend app", "http-response set-header A b if is_blog", "acl is_blog")]
+    public void Removal_KeepsWhatOtherLinesNeed(string line, string replacement, string? kept)
+    {
+        using var file = new EditedFile(EditedFile.Style("named-acls").Replace(line, replacement));
+        if (kept is null)
+        {
+            Assert.NotEmpty(Assert.Throws<AmbiguousEditException>(() => file.Remove("blog.example.org")).Lines);
+            return;
+        }
+
+        file.Remove("blog.example.org");
+        Assert.Contains(kept, file.Text);
+        Assert.DoesNotContain("use_backend blog", file.Text);
+    }
+
+    [Fact]
+    public void KnownName_IsNotAddedAgain()
+    {
+        using var file = new EditedFile(EditedFile.Style("named-acls"));
+        Assert.Throws<AmbiguousEditException>(() => file.Add(EditedFile.Site("plain", "BLOG.example.org")));
+        file.Add(EditedFile.Site("plain", Shop));
+        Assert.Throws<FormatException>(() => file.Add(EditedFile.Site("acme", Shop)));
+    }
+
+    /// <summary>Gives a file other blank lines, comments, trailing blanks, line ends, and a byte order mark.</summary>
+    private static string AsSaved(string text, Random random)
+    {
+        string[] between = ["", "", "", "", "", "", "\n", "# backend x\n", "\t# naïve\n", " \n"];
+        string[] behind = ["", "", "", " ", "\t# why"];
+        string saved = string.Concat(text.TrimEnd('\n').Split('\n').Select(
+            line => $"{line}{behind[random.Next(behind.Length)]}\n{between[random.Next(between.Length)]}"));
+        string mark = random.Next(4) == 0 ? "\ufeff" : "";
+        return mark + (random.Next(3) == 0 ? saved.ReplaceLineEndings("\r\n") : saved);
+    }
+
+    private static string RoundTrip(string text, string kind)
+    {
+        using var file = new EditedFile(text);
+        var before = file.Read().Config.Proxies;
+        var site = EditedFile.Site(kind, Shop);
+        try
+        {
+            file.Add(site);
+        }
+        catch (AmbiguousEditException e)
+        {
+            Assert.Contains($"backend {Shop}", e.Lines);
+            return "ambiguous";
+        }
+        catch (FormatException e) when (kind == "plain" && e.Message.Contains("only by HTTPS"))
+        {
+            return "needs-tls";
+        }
+
+        var after = file.Read();
+        var added = after.Config.Proxies.Single(static proxy => proxy.Name == Shop);
+        Assert.True(added is { Mode: ProxyMode.Http, Servers.Count: 2, Timeouts: { Connect: > 0, Server: > 0 } });
+        Assert.Empty(before.Select(Gist).Except(after.Config.Proxies.Select(Gist)));
+        Assert.Equal(kind != "plain", after.Config.Certificates.Certificates.Keys.Any(static f => f.Contains(Shop)));
+
+        new SiteAddition(after, site).Make();
+        Assert.Empty(after.Edits());
+        file.Remove(Shop);
+        Assert.Equal(text, file.Text);
+        return "edited";
+
+        static object Gist(ProxyConfig proxy) => (proxy.Name, proxy.Mode, proxy.Timeouts, proxy.Servers.Count);
+    }
+}
