@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Buoy.Balancer.Extensions.Bandwidth;
 using Buoy.Balancer.Extensions.FastCgi;
+using Buoy.Balancer.Extensions.ForwardAuth;
 using Buoy.Balancer.Extensions.Lua;
 using Buoy.Balancer.Extensions.Quic;
 using Buoy.Balancer.Extensions.Spoe;
@@ -18,6 +19,7 @@ internal static class BuiltInExtensions
     [
         new BandwidthParser(context),
         new FastCgiParser(context),
+        new ForwardAuthParser(context),
         new QuicParser(context),
         new SpoeParser(context),
         new PrometheusService(),

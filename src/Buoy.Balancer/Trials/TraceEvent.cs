@@ -51,6 +51,7 @@ public enum RuleEffect
 public static class Caveat
 {
     public const string Lua = "Lua", Agent = "an SPOE agent", Random = "a random number", Dns = "DNS";
+    public const string Login = "forward-auth";
 
     /// <summary>The servers' health, counters, stick tables, or the node's own addresses.</summary>
     public const string State = "the live state";

@@ -1,0 +1,106 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.Loading.RuleParsers;
+using Buoy.Balancer.Rules;
+
+namespace Buoy.Balancer.Extensions.ForwardAuth;
+
+/// <summary><c>http-request forward-auth BACKEND PATH [login URL] [header NAME]...</c></summary>
+internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationExtension
+{
+    private const string Usage = "expects <backend> <path> [login <url>] [header <name>]...";
+
+    private readonly AuthExtension _extension = new();
+    private readonly List<(ProxyBuilder Proxy, string Backend, AuthAction Action, SourcePlace Place)> _actions = [];
+
+    public override IEnumerable<IExtension> Parts => _actions.Count == 0 ? [] : [_extension];
+
+    public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
+        (ruleset, name) is ("http-request", "forward-auth") ? ReadAction : null;
+
+    public override void Finish(IReadOnlyList<ProxyBuilder> proxies)
+    {
+        foreach (var (_, name, action, place) in _actions)
+        {
+            if (proxies.FirstOrDefault(p => p.HasBackend && p.Name == name) is not { } backend)
+            {
+                context.AlertAt(place, $"'forward-auth' needs the backend of its service, and there is no '{name}'.");
+                continue;
+            }
+
+            action.Backend = backend.Index;
+            RefuseUnsupported(backend);
+        }
+
+        // A request that the condition leaves out reaches the same servers, so it must lose its claims as well.
+        foreach (var (proxy, _, _, place) in _actions.DistinctBy(static used => used.Proxy))
+        {
+            proxy.Settings.Rules.Request.Insert(0, new Rule(new DropIdentityAction(_extension), null, place));
+            proxy.Settings.Rules.AfterResponse.Insert(0, new Rule(new AuthCookieAction(_extension), null, place));
+        }
+    }
+
+    private static bool IsUrl(string text) => !text.AsSpan().ContainsAnyExceptInRange('!', '~');
+
+    private RuleAction? ReadAction(ActionReader r)
+    {
+        if (r.Section.Proxy is not { } proxy)
+        {
+            return r.Fail("is not allowed in 'defaults'");
+        }
+
+        if (r.Arguments() is not [var backend, var path, .. var options] || options.Length % 2 != 0)
+        {
+            return r.Fail(Usage);
+        }
+
+        if (!path.StartsWith('/') || !IsUrl(path))
+        {
+            return r.Fail($"expects a path such as /oauth2/auth after the backend, but got '{path}'");
+        }
+
+        string? login = null;
+        foreach (string[] option in options.Chunk(2))
+        {
+            switch (option)
+            {
+                case ["login", [_, ..] url] when IsUrl(url):
+                    login = url;
+                    break;
+                case ["header", var name] when IdentityHeaders.MayBe(name):
+                    _extension.Identity.Add(name);
+                    break;
+                default:
+                    return r.Fail($"{Usage}, but got '{option[0]} {option[1]}'");
+            }
+        }
+
+        var action = new AuthAction(_extension, path, login) { RunsOnce = true };
+        _actions.Add((proxy, backend, action, context.Place));
+        return action;
+    }
+
+    private void RefuseUnsupported(ProxyBuilder backend)
+    {
+        foreach (var server in backend.Servers)
+        {
+            string? option = server switch
+            {
+                { Protocol: not (null or "h1") } => "proto",
+                _ when server.Tls.IsOn && server.Tls.TrafficProtocols.Contains("h2") => "alpn h2",
+                { SendProxy: > 0 } => "send-proxy",
+                { Socks4: not null } => "socks4",
+                _ when (server.Source ?? backend.Settings.Source) is not null => "source",
+                { Namespace: not null } => "namespace",
+                { SocketPair: not null } => "sockpair@",
+                { Tls.TrafficName: not (null or { Fetch.Name: "str", Converters: [] }) } => "sni",
+                _ => null,
+            };
+            if (option is not null)
+            {
+                context.AlertAt(server.Place, $"'{option}' is not supported for the service of 'forward-auth'.");
+            }
+        }
+    }
+}

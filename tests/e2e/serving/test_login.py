@@ -1,0 +1,224 @@
+"""The manual's two logins, on a balancer alone. All its peers are on the loopback of one host."""
+import base64
+import contextlib
+import http.server
+import json
+import shutil
+import subprocess
+import threading
+import time
+import urllib.parse
+
+import pytest
+
+from lab.network import Host
+from lab.system import PROGRAM, WORK, require, run
+
+SITE, ISSUER = "http://127.0.0.1:8080", "http://127.0.0.1:9000"
+FILE = """defaults
+  mode http
+  timeout connect 1s
+  timeout client 30s
+  timeout server 2s
+backend web
+  server web1 127.0.0.1:8081
+frontend https
+  bind 127.0.0.1:8080
+  default_backend web
+"""
+SINGLE_SIGN_ON = """  http-request forward-auth sso /oauth2/auth login /oauth2/start unless { path_beg /oauth2/ }
+  use_backend sso if { path_beg /oauth2/ }
+backend sso
+  server oauth2 127.0.0.1:4180
+"""
+FORGED = ("-H", "X-Auth-Request-Email: root@shop.test", "-H", "Remote_User: root", "-H", "X-Forwarded-User: root")
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+    def send(self, status, body="", *headers):
+        self.send_response(status)
+        for name, value in *headers, ("content-length", len(body)):
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def send_json(self, content):
+        self.send(200, json.dumps(content), ("content-type", "application/json"))
+
+    def read_body(self):
+        return self.rfile.read(int(self.headers.get("content-length", 0))).decode()
+
+    def handle(self):
+        with contextlib.suppress(OSError):
+            super().handle()
+
+    def log_message(self, *_):
+        pass
+
+
+class Application(Handler):
+    """Tells what it has got."""
+
+    def do_GET(self):
+        self.send_json({"path": self.path, "body": self.read_body(),
+                        "headers": [f"{name.lower()}: {value}" for name, value in self.headers.items()]})
+
+    def do_POST(self):
+        self.do_GET()
+
+
+def encoded(data):
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+class Provider(Handler):
+    """OpenID Connect, at which everybody is the same user."""
+
+    def do_GET(self):
+        path, _, query = self.path.partition("?")
+        if path == "/authorize":
+            asked = dict(urllib.parse.parse_qsl(query))
+            back = urllib.parse.urlencode({"code": "1", "state": asked["state"]})
+            self.send(302, "", ("location", f"{asked['redirect_uri']}?{back}"))
+        elif path == "/keys":
+            modulus = run(["openssl", "rsa", "-in", WORK / "key", "-noout", "-modulus"]).strip().partition("=")[2]
+            self.send_json({"keys": [{"kty": "RSA", "kid": "1", "n": encoded(bytes.fromhex(modulus)), "e": "AQAB"}]})
+        else:
+            self.send_json({"issuer": ISSUER, "authorization_endpoint": f"{ISSUER}/authorize",
+                            "token_endpoint": f"{ISSUER}/token", "jwks_uri": f"{ISSUER}/keys",
+                            "id_token_signing_alg_values_supported": ["RS256"]})
+
+    def do_POST(self):
+        self.read_body()
+        claims = {"iss": ISSUER, "aud": "shop", "sub": "7", "email": "user@shop.test", "exp": int(time.time()) + 600}
+        signed = ".".join(encoded(json.dumps(part).encode()) for part in ({"alg": "RS256", "kid": "1"}, claims))
+        signature = subprocess.run(["openssl", "dgst", "-sha256", "-sign", WORK / "key"], input=signed.encode(),
+                                   capture_output=True, check=True).stdout
+        self.send_json({"access_token": "a", "refresh_token": "r", "token_type": "Bearer", "expires_in": 600,
+                        "id_token": f"{signed}.{encoded(signature)}"})
+
+
+class Service(Handler):
+    """A service for forward authentication that does what the request's first path segment says."""
+
+    def do_GET(self):
+        match self.headers["x-forwarded-uri"].split("/")[1]:
+            case "allow":
+                asked = [self.command, self.path, *(",".join(self.headers.get_all(name, ["-"])) for name in (
+                    "x-forwarded-method", "x-forwarded-host", "x-forwarded-for", "x-forwarded-proto", "cookie",
+                    "content-length", "x-auth-request-email"))]
+                self.send(204, "", ("remote-user", " ".join(asked)), ("x-team", "a"), ("x-private", "b"),
+                          ("set-cookie", "a=1"), ("set-cookie", "b=2"))
+            case "redirect":
+                self.send(303, "", ("location", "https://login.shop.test/"), ("set-cookie", "state=1"))
+            case "chunks":
+                self.wfile.write(b"HTTP/1.1 100 A\r\n\r\nHTTP/1.1 403 B\r\ntransfer-encoding: chunked\r\n\r\n1\r\nn")
+                time.sleep(0.2)
+                self.wfile.write(b"\r\n1\r\no\r\n0\r\n\r\n")
+            case "large":
+                self.send(403, "x" * 100_000)
+            case "hang":
+                time.sleep(4)
+                self.send(200)
+            case "cut":
+                self.wfile.write(b"HTTP/1.1 200 OK\r\nremote-user: a")
+            case "junk":
+                self.wfile.write(b"200 OK\r\n\r\n")
+            case status:
+                self.send(int(status), "no", ("www-authenticate", "Basic"))
+
+
+class Bench:
+    def __init__(self, lines, servers):
+        self.host = Host("site")
+        for port, handler in {8081: Application, **servers}.items():
+            with self.host.entered():
+                server = http.server.ThreadingHTTPServer(("127.0.0.1", port), handler)
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+        (WORK / "haproxy.cfg").write_text(FILE + lines)
+        self.start(8080, PROGRAM, "balancer", "-db", "-f", WORK / "haproxy.cfg")
+
+    def start(self, port, *command):
+        process = self.host.spawn(*command)
+        require(30, lambda: f":{port} " in self.host.run("ss", "-Hltn"), f"port {port} listens")
+        return process
+
+    def get(self, path, *options):
+        """The last status, the headers of all responses in lower case, and the last body."""
+        text = self.host.run("curl", "-sm9", "--noproxy", "*", "--path-as-is", "-D", WORK / "headers",
+                             "-w", "%{http_code}", *options, SITE + path)
+        return int(text[-3:]), (WORK / "headers").read_text().lower(), text[:-3]
+
+
+def identity_in(body):
+    return [line for line in json.loads(body)["headers"] if line.startswith(("x-", "remote"))]
+
+
+def test_password():
+    hashed = run(["openssl", "passwd", "-6", "secret"]).strip()
+    bench = Bench(f"""  http-request auth realm staff unless {{ http_auth(staff) }}
+userlist staff
+  user admin password '{hashed}'
+""", {})
+    status, headers, _ = bench.get("/")
+    assert status == 401 and 'www-authenticate: basic realm="staff"' in headers
+    logins = "admin:secret", "admin:wrong", "root:secret"
+    assert [bench.get("/", "-u", login)[0] for login in logins] == [200, 401, 401]
+
+
+@pytest.mark.parametrize("protocol", ["--http1.1", "--http2-prior-knowledge"], ids=["http1", "http2"])
+def test_only_the_service_lets_a_request_pass(protocol):
+    bench = Bench("""  http-request forward-auth sso /check login /start?a=b header X-Team unless { path /public }
+backend sso
+  server dead 127.0.0.1:4179
+  server alive 127.0.0.1:4180
+""", {4180: Service})
+
+    def get(path, *options):
+        return bench.get(path, protocol, *FORGED, "-H", "X-Team: root", *options)
+
+    for _ in range(2):
+        status, headers, body = get("/allow", "-d", "x" * 50_000, "-b", "s=1", "-H", "X-Forwarded-Host: other")
+        assert (status, json.loads(body)["body"]) == (200, "x" * 50_000)
+        assert identity_in(body) == ["x-forwarded-host: other",
+                                     "remote-user: GET /check POST 127.0.0.1:8080 127.0.0.1 http s=1 - -", "x-team: a"]
+        assert "set-cookie: a=1" in headers and "set-cookie: b=2" in headers
+    assert identity_in(get("/public")[2]) == []
+
+    status, headers, _ = get("/redirect")
+    assert status == 303 and "location: https://login.shop.test/" in headers and "set-cookie: state=1" in headers
+    status, headers, _ = get("/401/a?b=c&d")
+    assert status == 302 and "location: /start?a=b&rd=%2f401%2fa%3fb%3dc%26d" in headers
+    status, headers, _ = get("/401", "-d", "a")
+    assert status == 401 and "www-authenticate: basic" in headers
+    refusals = [get(path)[::2] for path in ("/chunks", "/404", "/large")]
+    assert refusals == [(403, "no"), (404, "no"), (403, "x" * 100_000)]
+    assert [get(path)[0] for path in ("/500", "/hang", "/cut", "/junk", "/allow")] == [503, 503, 503, 503, 200]
+
+
+@pytest.mark.skipif(not shutil.which("oauth2-proxy"), reason="oauth2-proxy is not on the PATH")
+def test_single_sign_on_with_oauth2_proxy():
+    run(["openssl", "genrsa", "-out", WORK / "key", "2048"])
+    bench = Bench(SINGLE_SIGN_ON, {9000: Provider})
+    proxy = bench.start(
+        4180, "env", "no_proxy=*", "oauth2-proxy", "--provider=oidc", f"--oidc-issuer-url={ISSUER}", "--client-id=shop",
+        "--client-secret=s", f"--cookie-secret={'s' * 32}", "--cookie-secure=false",
+        "--cookie-refresh=2s", "--email-domain=shop.test", "--set-xauthrequest",
+        f"--redirect-url={SITE}/oauth2/callback")
+    jar = "-b", WORK / "jar", "-c", WORK / "jar"
+    assert bench.get("/admin", *FORGED)[0] == bench.get("/admin", "-b", "_oauth2_proxy=a|1|b")[0] == 302
+    assert bench.get("/admin", "-d", "a")[0] == 401
+    assert "headers" not in bench.get("/oauth2/../admin")[2]
+
+    status, _, body = bench.get("/admin/users?page=2&q=a%20b", "-L", *jar, *FORGED)
+    assert (status, json.loads(body)["path"]) == (200, "/admin/users?page=2&q=a%20b")
+    assert sorted(identity_in(body)) == ["x-auth-request-email: user@shop.test", "x-auth-request-user: 7"]
+    time.sleep(4)
+    status, headers, _ = bench.get("/admin", *jar)
+    assert status == 200 and "set-cookie: _oauth2_proxy=" in headers
+
+    proxy.kill()
+    proxy.wait()
+    assert bench.get("/admin", *jar)[0] == 503
