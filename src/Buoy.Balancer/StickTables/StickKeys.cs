@@ -67,14 +67,20 @@ internal static unsafe class StickKeys
         switch (table.Type)
         {
             case StickKeyType.Ip or StickKeyType.Ipv6:
-                int size = table.Type == StickKeyType.Ip ? 4 : 16;
-                if (!IPAddress.TryParse(text, out var address) || address.GetAddressBytes().Length != size)
+                if (!IPAddress.TryParse(text, out var address))
                 {
                     return false;
                 }
 
-                key = address.GetAddressBytes();
-                return true;
+                // The address is converted as a client's is, so that it names the entry of that client.
+                if (table.Type == StickKeyType.Ipv6)
+                {
+                    key = address.MapToIPv6().GetAddressBytes();
+                    return true;
+                }
+
+                key = (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).GetAddressBytes();
+                return key.Length == 4;
             case StickKeyType.Integer:
                 if (!uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number))
                 {
