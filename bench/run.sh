@@ -9,6 +9,7 @@
 #   run.sh large [--before PROGRAM] [--only TEXT] …                           large maps, many certificates and servers
 #   run.sh costs [--before PROGRAM] [CASE…]                                   rest, applies and checks, beside the last release
 #   run.sh active                                                             a request's cost with 1 to 8 active nodes
+#   run.sh blocks                                                             CPU time of a request with 100,000 blocks
 #   run.sh history                                                            buoy traffic with a large site's full history
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.4
 #   run.sh http3 [--rounds N] [--same-libraries]                              HTTP/3 beside HAProxy 3.4
@@ -33,6 +34,7 @@ figures) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.figures "${@:2}" ;;
 outages) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab times --filter median "${@:2}" ;;
 active) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab routed --filter cost --full -rP "${@:2}" ;;
 history) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab serving --filter large_history -rP "${@:2}" ;;
+blocks) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab serving --filter cost_of_blocks -rP "${@:2}" ;;
 chart) BUOY="$BUOY_PROGRAM" exec "$root/bench/pictures.py" measure chart ;;
 failover) BUOY="${BUOY:-$BUOY_PROGRAM}" exec "$root/buoy" test --long "$@" ;;
 move|guard|splice|early) exec bash "$0" failover -k "test_$1.py" "${@:2}" ;;

@@ -183,6 +183,11 @@ internal sealed class BalancerLinks : IDisposable
             Changed();
         };
         SendProbes(link);
+        foreach (var hold in ClientHolds.EntriesIn(_hub))
+        {
+            SendHold(link, hold);
+        }
+
         IEnumerable<Frame> entries = _hub[_resource].Entries;
         if (link.Reload is { } reload)
         {
@@ -209,6 +214,14 @@ internal sealed class BalancerLinks : IDisposable
     {
         link.Unanswered++;
         link.Frames.Send(new Frame(FrameKind.Sync, Stamp: isReload ? 1 : 0));
+    }
+
+    private static void SendHold(Link? link, Frame entry)
+    {
+        if (link is { IsAwaited: false })
+        {
+            link.Frames.Send(entry with { Kind = FrameKind.Hold, Stamp = ++link.Process.HoldsSent });
+        }
     }
 
     private void SendRoles(Link? link)
@@ -312,6 +325,9 @@ internal sealed class BalancerLinks : IDisposable
             case FrameKind.FailedServers when link == _current:
                 _next?.Frames.Send(frame);
                 break;
+            case FrameKind.HoldsObeyed:
+                link.Process.HoldsObeyed = frame.Stamp;
+                break;
             case FrameKind.Inventory:
                 link.Process.Inventory = Inventory.Read(frame.Body);
                 break;
@@ -323,6 +339,15 @@ internal sealed class BalancerLinks : IDisposable
 
     private void OnReceived(uint node, Frame frame)
     {
+        if (ClientHolds.IsEntry(frame))
+        {
+            // A process that was replaced still serves its connections.
+            SendHold(_current, frame);
+            SendHold(_next, frame);
+            _replaced.ToList().ForEach(link => SendHold(link, frame));
+            return;
+        }
+
         if (ServerStateOverride.IsEntry(frame))
         {
             frame = frame with { Kind = FrameKind.Held };

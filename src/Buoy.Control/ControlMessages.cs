@@ -278,6 +278,9 @@ public sealed record MembershipReport
     /// <summary>Null if alerts have no recipient.</summary>
     public AlertReport? Alerts { get; init; }
 
+    /// <summary>Null if this daemon can keep no pauses and blocks.</summary>
+    public HoldsReport? Holds { get; init; }
+
     /// <summary>The hosts whose ring datagrams were dropped in the last few seconds.</summary>
     public IReadOnlyList<RefusedSender>? Refused { get; init; }
 

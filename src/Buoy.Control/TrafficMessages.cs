@@ -40,6 +40,9 @@ public sealed record TrafficFigures(
     /// </summary>
     public double? Availability { get; init; }
 
+    /// <summary>The requests that got the page of a paused site. They are in no other figure.</summary>
+    public long Planned { get; init; }
+
     [JsonIgnore]
     public long Total => Requests + Connections;
 }

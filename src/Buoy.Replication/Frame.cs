@@ -68,6 +68,12 @@ public enum FrameKind : byte
     /// <summary>To a balancer: a <see cref="ServerStateOverride"/>.</summary>
     Held = 30,
 
+    /// <summary>To a balancer: an entry of <see cref="ClientHolds"/>. The stamp numbers these frames.</summary>
+    Hold = 31,
+
+    /// <summary>From a balancer: its shards obey each <see cref="Hold"/> up to the one with this stamp.</summary>
+    HoldsObeyed = 32,
+
     /// <summary>To a balancer: another process is about to replace it, and needs <see cref="FailedServers"/>.</summary>
     FailedServersRequest = 40,
 

@@ -13,6 +13,7 @@ public sealed class CommandTreeTests
         ["status"] = 3, ["top"] = 102, ["history"] = 1, ["explain"] = 66, ["drill"] = 2, ["diff"] = 2, ["apply"] = 1,
         ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102, ["scale"] = 1, ["node"] = 3, ["move"] = 3,
         ["server"] = 3, ["address"] = 3, ["revisions"] = 3, ["traffic"] = 3, ["site"] = 3, ["deploy"] = 3,
+        ["block"] = 3, ["unblock"] = 3,
     };
 
     /// <summary>These work without a daemon. A new command must be in one of the two lists.</summary>
@@ -42,10 +43,11 @@ public sealed class CommandTreeTests
             var alone = Run(name switch
             {
                 "explain" => [name, "address"],
-                "disconnect" => [name, "::2"],
+                "disconnect" or "unblock" => [name, "::2"],
                 "scale" => [name, "in"],
                 "deploy" => [name, "web", "--each", "true"],
                 "node" or "server" or "address" or "site" => [name, "list"],
+                "block" => [name, "--list"],
                 _ => [name],
             });
             Assert.Equal(Clients[name], alone.Status);

@@ -32,6 +32,54 @@ public sealed class ProbeVerdictTests
         Assert.Equal(served == true ? true : null, verdict.FailoverReady);
     }
 
+    [Theory]
+    [InlineData("site.test", ServiceState.Ok)]
+    [InlineData("*.test", ServiceState.Ok)]
+    [InlineData("www.site.test", ServiceState.Critical)]
+    public void Probe_OfAPausedSite_IsNoEvidence(string paused, ServiceState state)
+    {
+        var verdict = Judge(With(Site), Ring(Site, "--") with { Holds = new([new(paused, null, [])], 0, []) });
+        Assert.Equal(state, verdict.State);
+        Assert.Equal(state == ServiceState.Ok, verdict.Headline.Contains("not checked"));
+    }
+
+    [Theory]
+    [InlineData("web/a web/b", "If their work is done: buoy server ready web/a web/b.")]
+    [InlineData("web/a", "If the change was not intended: buoy apply --undo.")]
+    [InlineData("old/a", "If the change was not intended: buoy apply --undo.")]
+    public void Failure_AfterARevision_IsBlamedOnItUnlessAllServersWereTakenOut(string held, string advice)
+    {
+        Revision revision = new(1, DateTimeOffset.UnixEpoch, "a", "apply", "");
+        var ring = Ring(Site, "--") with
+        {
+            Traffic = [new("ip", "", "a", [], new Dictionary<string, bool> { ["web"] = true })],
+            Sharing = new([], 0, [], [])
+            {
+                HeldServers = held.Split(' ').ToDictionary(static name => name, static _ => "maint"),
+                Revisions = [new("lb", [revision]) { Suspicion = new(revision, 0) { IsUndo = true } }],
+            },
+        };
+        ServerRow[] rows =
+            [new("web", "a", "MAINT", 0, ""), new("web", "b", "MAINT", 0, ""), new("old", "a", "MAINT", 0, "")];
+        var problems = new Verdict(Of(With(Site), ring), rows).Problems;
+        Assert.Equal([Reason.BackendDown, Reason.ProbeFails], problems.Select(static p => p.Reason));
+        Assert.All(problems, problem => Assert.StartsWith(advice, problem.Advice));
+    }
+
+    [Theory]
+    [InlineData("web", false, ServiceState.Ok)]
+    [InlineData("web", true, ServiceState.Critical)]
+    [InlineData("other", false, ServiceState.Warning)]
+    public void Backend_OfAPausedSite_MayBeDownUntilAClientAsks(string down, bool isAsked, ServiceState state)
+    {
+        var ring = Ring(Site, "??") with
+        {
+            Traffic = [new("ip", "", "a", [], new Dictionary<string, bool> { [down] = isAsked })],
+            Holds = new([new("site.test", null, ["web"])], 0, []),
+        };
+        Assert.Equal(state, Judge(With(Site), ring).State);
+    }
+
     [Fact]
     public void Result_ForOtherSettings_IsNoEvidence() =>
         Assert.Contains("not checked", Judge(With(Site with { Text = "new" }), Ring(Site, "++")).Headline);

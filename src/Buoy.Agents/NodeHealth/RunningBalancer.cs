@@ -14,6 +14,12 @@ public sealed class RunningBalancer
     /// <summary>The inventory that it has reported, or null until it has.</summary>
     public Inventory? Inventory { get; set; }
 
+    /// <summary>How many changes of pauses and blocks it has been sent.</summary>
+    public long HoldsSent { get; set; }
+
+    /// <summary>How many of them it has put into effect.</summary>
+    public long HoldsObeyed { get; set; }
+
     /// <summary>Its backends without a server.</summary>
     public IReadOnlyList<DownBackend> Down { get; private set; } = [];
 

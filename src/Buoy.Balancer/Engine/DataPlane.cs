@@ -233,6 +233,9 @@ public sealed class DataPlane : IDataPlane
         PostAll(new Command(CommandKind.DrainAddresses, Flag: closesIdle, Payload: moved));
 
     /// <inheritdoc/>
+    public void CloseBlocked() => PostAll(new Command(CommandKind.CloseBlocked));
+
+    /// <inheritdoc/>
     public void FindKeptClients(Action<bool> reply)
     {
         bool isFound = false;

@@ -22,6 +22,7 @@ internal enum CommandKind
     ServersChanged,
     ShutdownSessions,
     StopListening,
+    CloseBlocked,
 
     /// <summary>
     /// The payload has the floating IPs that have moved away. If the flag is set, their idle clients are closed too.

@@ -42,6 +42,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly StreamWakeups _wakeups;
     private readonly SideLinks<TPoller> _sides;
     private readonly SessionList _sessions;
+    private readonly BlockedClients _blocked;
     private readonly SplicedStreams<TPoller> _spliced;
     private readonly Wire<TPoller> _wire;
     private readonly ConnectionPool<TPoller> _pool;
@@ -88,6 +89,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _wakeups = new StreamWakeups(_shard, streams, _runQueue);
         streams.Run?.Wakeups = _wakeups;
         _sessions = new SessionList(_shard, deadlines, destinations);
+        _blocked = new BlockedClients(_shard, streams);
         _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
         streams.Run?.CacheBuffer.Unsent = () => _wire.LargeBytes;
         _sides = new SideLinks<TPoller>(_shard, streams, _wheel, _runQueue, _work, _wire, _chooser, queue);
@@ -118,8 +120,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
             new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
         _spliced = spliced;
         var sampler = new RequestSampler(_shard, _work, destinations, streams);
+        var pauses = new PauseResponder<TPoller>(_shard, _work, accounts, pages, replies, _wire);
         var exchange = new HttpExchange<TPoller>(
-            _shard, _work, streams, accounts, _sticks, pages, sampler, _wire, path, http, httpRules);
+            _shard, _work, streams, accounts, _sticks, pages, sampler, _wire, path, http, httpRules, pauses);
         var start = new SessionStart<TPoller>(
             _shard, _work, destinations, streams, accounts, deadlines, stage, _wire, _runQueue, tcpRules);
         _flow = new StreamFlow<TPoller>(
@@ -523,6 +526,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     _flow.KillAll(m.A, m.Flag ? 'K' : 'D');
                     UdpSection.EndFlowsTo(_udp, m.A, m.Flag);
                     break;
+                case CommandKind.CloseBlocked:
+                    CloseBlocked();
+                    break;
                 case CommandKind.StopListening:
                     StopListening();
                     ((Action?)m.Payload)?.Invoke();
@@ -630,6 +636,19 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _shard.Draining = true;
         _flow.DismissKeptClients();
         Array.ForEach(_udp, static section => section.Stop());
+    }
+
+    private void CloseBlocked()
+    {
+        UdpSection.EndBlockedFlows(_udp);
+        for (int i = 0; i < _shard.Clients.Capacity; i++)
+        {
+            var c = _blocked.At(i);
+            if (c != null)
+            {
+                _flow.Expel(c);
+            }
+        }
     }
 
     private void DrainAddresses(System.Net.IPAddress[] moved, bool closesIdle)

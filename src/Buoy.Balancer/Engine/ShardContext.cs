@@ -17,6 +17,7 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     public readonly Counters Counters = plane.State.Counters;
     public readonly ServerTable Servers = plane.State.Servers;
     public readonly Logging.ILogSink Logs = plane.Logs.ForShard();
+    public readonly ClientGate Gate = plane.State.Gate;
     public readonly int Id = id;
 
     /// <summary>Null unless the balancer is a candidate.</summary>

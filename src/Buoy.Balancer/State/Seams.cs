@@ -34,6 +34,8 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// <summary>Null without a cluster.</summary>
     internal TrafficTallies? Traffic { get; init; }
 
+    internal ClientGate Gate { get; } = new();
+
     internal InternalErrors InternalErrors { get; } = new();
 
     internal GuardLog Guards { get; } = new();
@@ -150,6 +152,11 @@ public interface IDataPlane : IDisposable
     /// bind line has its address, and is closed otherwise.
     /// </summary>
     void Adopt(IReadOnlyList<ListeningSocket> sockets)
+    {
+    }
+
+    /// <summary>Closes the connections of the clients that are blocked now.</summary>
+    void CloseBlocked()
     {
     }
 

@@ -43,6 +43,14 @@ internal sealed class ShardTally
         }
     }
 
+    public void CountPaused(int site)
+    {
+        lock (_gate)
+        {
+            _filling.Sites.Use(site).CountPaused();
+        }
+    }
+
     /// <summary>Notes a connection that has ended before its first request.</summary>
     public void Sample(in EndIndexes end, uint client)
     {
@@ -135,7 +143,7 @@ internal sealed class ShardTally
             }
 
             var row = _rows[index] ??= new();
-            if (row.Total == 0)
+            if (row.IsEmpty)
             {
                 _used.Add(index);
             }

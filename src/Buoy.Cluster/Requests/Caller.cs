@@ -29,7 +29,7 @@ internal sealed record Caller(string User, string Groups)
         return IsTrusted || Reads(request)
             || request.Command is ControlCommand.CibApply or ControlCommand.Cleanup or ControlCommand.WaitIdle
             or ControlCommand.Explain or ControlCommand.MapList or ControlCommand.GroupList or AttributeCommand.Update
-            or AttributeCommand.Query or ControlCommand.Traffic;
+            or AttributeCommand.Query or ControlCommand.Traffic or HoldCommand.ListBlocks;
     }
 
     /// <summary>The URLs of alerts are secrets, and their programs run as root.</summary>

@@ -4,6 +4,7 @@ namespace Buoy.Features.Daily;
 
 /// <summary>The JSON output of the commands. Scripts read it, so no property may be renamed.</summary>
 [JsonSourceGenerationOptions(WriteIndented = true, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(List<Control.BlockedNetwork>))]
 [JsonSerializable(typeof(List<ListedNode>))]
 [JsonSerializable(typeof(List<ListedServer>))]
 [JsonSerializable(typeof(List<Sites.ListedSite>))]

@@ -173,6 +173,11 @@ internal static class ProbeCommand
             throw Refusal($"a cluster has at most {ProbeSettings.MaxProbes} probes; remove one first");
         }
 
+        if (o.Probes.IsPaused(probe))
+        {
+            throw Refusal("its site is paused, so it was not added; first: buoy site resume");
+        }
+
         // A node that has just joined reports its probes a moment later, and only then can it try this one.
         bool HasSilentNode() => o.Probes.NodesFor(probe).Except(o.Probes.RunnersOf(probe)).Any();
         for (int waited = 0; HasSilentNode() && waited < JoinSeconds; waited++)

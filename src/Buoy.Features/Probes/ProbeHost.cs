@@ -52,6 +52,9 @@ internal sealed class ProbeHost(
     /// <summary>Returns the nodes' addresses, which are known as sources even before a node has sent a probe.</summary>
     public required Func<IEnumerable<IPAddress>> NodeAddresses { private get; init; }
 
+    /// <summary>Whether a probe's site is paused. It then has no result. Any thread may ask.</summary>
+    public Predicate<Probe> IsPaused { private get; init; } = static _ => false;
+
     private NodeProbes Own => new(controller.NodeName,
         [.. _watches.Values.Select(static watch => watch.Report).OfType<ProbeReport>()], [.. _ownSources]);
 
@@ -119,7 +122,10 @@ internal sealed class ProbeHost(
         loop.Contain(Part, () =>
         {
             SyncWithCib();
-            var due = _watches.Where(static entry => entry.Value.DueAt < EventLoop.Now + (TickMs / 2));
+            var paused = _watches.Keys.Where(probe => IsPaused(probe)).ToList();
+            paused.ForEach(Forget);
+            var due = _watches.Where(static entry => entry.Value.DueAt < EventLoop.Now + (TickMs / 2))
+                .ExceptBy(paused, static entry => entry.Key);
             foreach (var (probe, _) in due.OrderBy(static entry => entry.Value.DueAt).Take(MaxStartsPerTick))
             {
                 _ = Run(probe, requests: 1);
@@ -127,6 +133,12 @@ internal sealed class ProbeHost(
 
             Publish();
         });
+    }
+
+    private void Forget(Probe probe)
+    {
+        _isSent &= _watches[probe].Report is null;
+        _watches[probe] = new ProbeWatch(probe);
     }
 
     private void ExpectTrial(IReadOnlyList<Probe> probes)
@@ -212,7 +224,16 @@ internal sealed class ProbeHost(
         long seconds = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var watch = _watches.GetValueOrDefault(probe);
         watch?.OnBegin();
+        bool wasPaused = IsPaused(probe);
         var result = await ProbeClient.Send(probe, requests, source => Post(() => AddSource(source)), _gate);
+
+        // A pause may have begun after a commit's judge has chosen its probes.
+        if (!result.Passed && (wasPaused || IsPaused(probe)))
+        {
+            Post(() => watch?.OnSkipped());
+            return new(false, "the page of its site's pause") { IsOwnFault = true };
+        }
+
         Post(() =>
         {
             var before = watch?.Report;

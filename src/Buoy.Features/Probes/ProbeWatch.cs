@@ -22,6 +22,9 @@ internal sealed class ProbeWatch(Probe probe)
 
     public void OnBegin() => DueAt = long.MaxValue;
 
+    /// <summary>The request that has begun says nothing.</summary>
+    public void OnSkipped() => DueAt = 0;
+
     /// <summary>
     /// Makes a failing probe due at once: a start or a move may have ended the outage, and the status must not keep
     /// showing it.

@@ -74,6 +74,8 @@ internal static class StatusCommand
                 .Select(static g => $"{string.Join(", ", Few(g))} {g.Key}"))]),
             ("Servers", s.Servers is null ? [] : [$"{s.ServersUp} of {s.Servers} up, seen from this node"]),
             ("Taken out", s.HeldServers.Select(static h => $"{h.Key} ({h.Value}), until buoy server ready")),
+            ("Paused", HoldText.Pauses(s.PausedSites, DateTimeOffset.Now)),
+            ("Blocked", HoldText.Blocks(s.Blocks, s.LatestBlocks, MaxRows, DateTimeOffset.Now)),
             ("Draining", s.DrainingConnections == 0 ? [] : [$"{s.DrainingConnections} open; buoy drain lists them"]),
             ("Last event", s.LastEvent is null ? [] : [s.LastEvent]),
             ("Faults", s.Faults),

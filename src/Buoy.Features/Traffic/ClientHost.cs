@@ -20,6 +20,8 @@ internal sealed class ClientHost(DaemonContext daemon, HistoryHost history, Pred
     /// <summary>The last minutes belong to the failure that is being judged.</summary>
     private const int UsualSeconds = 24 * 3600, RecentSeconds = 120, UsualFreshMs = 3_600_000;
 
+    private const int RecentClientsMs = 600_000;
+
     private readonly Dictionary<string, ClientLedger> _ledgers = [];
     private readonly FailureWatch _watch = new();
     private TrafficSummary? _usual;
@@ -27,6 +29,10 @@ internal sealed class ClientHost(DaemonContext daemon, HistoryHost history, Pred
 
     public void OnCounts(string resource, long process, ReadOnlyMemory<byte> body) =>
         daemon.Loop.Contain(HistoryWorker.FaultName, () => Add(resource, process, CountsFrame.Read(body)));
+
+    /// <summary>What this node's clients have got in the last ten minutes.</summary>
+    public IEnumerable<ClientResult> Recent() =>
+        _ledgers.Values.SelectMany(static ledger => ledger.Since(EventLoop.Now - RecentClientsMs));
 
     /// <summary>Called once a second.</summary>
     public List<FailingTraffic> Failing()

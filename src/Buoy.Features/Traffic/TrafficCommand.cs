@@ -141,7 +141,7 @@ internal static class TrafficCommand
 
         var now = DateTimeOffset.Now;
         var text = new TrafficText(TimeZoneInfo.Local, now);
-        if (answer.From >= answer.To && answer.All.Total == 0)
+        if (answer.From >= answer.To && answer.All is { Total: 0, Planned: 0 })
         {
             Console.WriteLine("Nothing is known of that time. Counting begins when a built-in balancer has a floating "
                 + "IP, and its counts are kept for 400 days.");

@@ -123,10 +123,18 @@ internal sealed class TrafficText(TimeZoneInfo zone, DateTimeOffset now)
 
     private static string Summary(TrafficFigures subject)
     {
+        if (subject is { Total: 0, Planned: > 0 })
+        {
+            return $"{subject.Name}: {Planned(subject)}";
+        }
+
         string failed = subject.Failed == 0 ? "none" : $"{subject.Failed}";
         return $"{subject.Name}: {failed} of {subject.Total} {Clients(subject)} failed, and the slowest took "
-            + Time(subject.MaxMs);
+            + Time(subject.MaxMs) + (subject.Planned > 0 ? $"; {Planned(subject)}" : "");
     }
+
+    private static string Planned(TrafficFigures subject) =>
+        subject.Planned == 0 ? "" : $"{subject.Planned} got the page of a planned pause";
 
     private static IEnumerable<string> Causes(List<TrafficFailure> causes)
     {
@@ -149,7 +157,7 @@ internal sealed class TrafficText(TimeZoneInfo zone, DateTimeOffset now)
         string[][] rows = [.. subjects.Select(static s => new[]
         {
             s.Name, $"{Percent(s.Availability ?? 1)} served", IncidentsOf(s), $"{s.Total} {Clients(s)}",
-            $"95 % within {Time(s.P95Ms ?? 0)}",
+            $"95 % within {Time(s.P95Ms ?? 0)}", Planned(s),
         })];
         int[] widths = [.. (rows.FirstOrDefault() ?? []).Select((_, i) => rows.Max(row => row[i].Length))];
         return rows.Select(row => string.Join("  ", row.Select((cell, i) => cell.PadRight(widths[i]))).TrimEnd());

@@ -42,7 +42,8 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             {Panel.Cards(overview, [])}
             <div class="columns"><div>{traffic.Section(overview)}{history}
             {Probes(summary)}{frontends.Section()}</div><div>
-            <section id="nodes"><h2>Nodes</h2>{Table(overview.View.Nodes.Select(Node))}
+            {HoldSection.Of(summary, overview.Now)}<section id="nodes"><h2>Nodes</h2>
+            {Table(overview.View.Nodes.Select(Node))}
             <p class="note">Votes: {ring.TotalVotes} of {ring.ExpectedVotes}; quorum needs {ring.Quorum}.
             {witness}</p></section>
             {CertificateSection.Of(overview, site.Names)}{RevisionSection.Of(overview)}
@@ -89,6 +90,7 @@ internal sealed class ConsolePage(ClusterOverview overview, IReadOnlyList<Server
             { FailsOn: [_, ..], PassesOn: [] } => (Health.Critical, "Fails"),
             { FailsOn: [_, ..] } => (Health.Warning, "Fails"),
             { PassesOn: [_, ..] } => (Health.Good, "Passes"),
+            { Paused: true } => (Health.Neutral, "Paused"),
             _ => (Health.Neutral, "No result"),
         };
 

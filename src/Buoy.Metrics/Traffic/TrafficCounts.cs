@@ -9,7 +9,10 @@ public sealed class TrafficCounts
     private const int RequestsCell = 0, ConnectionsCell = 1, FailedCell = 2, SumCell = 3, MaxCell = 4, FirstStatus = 5,
         FirstBucket = FirstStatus + StatusClasses;
 
-    private readonly long[] _cells = new long[FirstBucket + BoundsMs.Length + 1];
+    /// <summary>It follows the 29 buckets.</summary>
+    private const int PausedCell = FirstBucket + 29;
+
+    private readonly long[] _cells = new long[PausedCell + 1];
 
     /// <summary>The upper bounds of the histogram's buckets, as Prometheus has them. One more has no bound.</summary>
     public static ReadOnlySpan<int> BoundsMs =>
@@ -27,6 +30,11 @@ public sealed class TrafficCounts
 
     public long Failed => _cells[FailedCell];
 
+    /// <summary>The requests that got the page of a paused site. They are in no other figure.</summary>
+    public long Paused => _cells[PausedCell];
+
+    public bool IsEmpty => Total == 0 && Paused == 0;
+
     public long SumMs => _cells[SumCell];
 
     public long MaxMs => _cells[MaxCell];
@@ -34,7 +42,7 @@ public sealed class TrafficCounts
     /// <summary>The responses with 1xx to 5xx.</summary>
     public ReadOnlySpan<long> Statuses => _cells.AsSpan(FirstStatus, StatusClasses);
 
-    public ReadOnlySpan<long> Buckets => _cells.AsSpan(FirstBucket);
+    public ReadOnlySpan<long> Buckets => _cells.AsSpan(FirstBucket..PausedCell);
 
     /// <param name="status">0 if there was no response.</param>
     /// <param name="ms">The time until the response began, or until a TCP stream had its server.</param>
@@ -58,6 +66,8 @@ public sealed class TrafficCounts
 
         cells[FirstBucket + bucket]++;
     }
+
+    public void CountPaused() => _cells[PausedCell]++;
 
     public void Add(TrafficCounts other)
     {

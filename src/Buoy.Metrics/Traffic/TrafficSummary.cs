@@ -16,6 +16,9 @@ public readonly record struct TrafficSubject(SubjectKind Kind, string Name)
 
     /// <summary>The site of TCP connections, and of requests for a host that the configuration does not name.</summary>
     public static string SiteOfFrontend(string frontend) => $"frontend {frontend}";
+
+    /// <summary>No host name has a blank.</summary>
+    public static bool IsSiteOfFrontend(string site) => site.Contains(' ');
 }
 
 /// <summary>Where and how requests have ended. Backend and server are empty if none was chosen.</summary>
@@ -24,6 +27,8 @@ public readonly record struct TrafficSubject(SubjectKind Kind, string Name)
 public readonly record struct RequestEnd(
     string Site, string Backend, string Server, RequestOutcome Outcome, short Status)
 {
+    public bool IsOfFrontend => TrafficSubject.IsSiteOfFrontend(Site);
+
     public bool Concerns(TrafficSubject subject) => subject.Kind switch
     {
         SubjectKind.Site => Site == subject.Name,

@@ -71,8 +71,9 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
         .. from backend in reports.SelectMany(static r => r.Down).GroupBy(static d => d.Key, static d => d.Value)
            let title = $"Backend {backend.Key} has no server up"
            select backend.Contains(true)
-               ? Outage(Reason.BackendDown, title, "Clients ask for it.").BlamingServers() with { IsCause = true }
-               : Warning(Reason.BackendDown, title).BlamingServers(),
+               ? Outage(Reason.BackendDown, title, "Clients ask for it.").BlamingServersOf(backend.Key)
+                   with { IsCause = true }
+               : Warning(Reason.BackendDown, title).BlamingServersOf(backend.Key),
         .. reports.Where(static r => r.Stranger is not null).Select(static r => Warning(Reason.AddressConflict,
             $"Another host uses {r.Address}", $"{r.Stranger} claimed it in the last five minutes.",
             "Find that MAC address at the switch, and give its host another IP address.")),

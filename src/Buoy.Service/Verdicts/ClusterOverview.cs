@@ -96,7 +96,7 @@ public sealed class ClusterOverview
     /// affected service.
     /// </summary>
     internal IEnumerable<NodeImpairment> ActiveImpairments =>
-        Model.Impairments.Where(l => NodesThatNeed(l.Resource).Contains(l.Node)
+        Model.Impairments.Where(l => NodesThatNeed(l.Resource).Contains(l.Node) && !PlannedWork.Excuses(this, l)
         && l is { ServesNobody: true,
             Kind: not (NodeImpairment.Start or NodeImpairment.Restarts or NodeImpairment.Stalls) });
 

@@ -40,6 +40,12 @@ public sealed record Finding(Health Health, string Title, string Text)
     /// <summary>Whether it says that a node has no server up in some backend.</summary>
     public bool LacksServers { get; init; }
 
+    /// <summary>The backend of a finding with <see cref="Reason.BackendDown"/>.</summary>
+    public string? Backend { get; init; }
+
+    /// <summary>Whether an operator has caused it by taking servers out, so that no revision is to blame.</summary>
+    public bool IsIntended { get; init; }
+
     /// <summary>Whether the advice is to check the servers.</summary>
     public bool BlamesServers => AdviceBesideServers is not null;
 
@@ -67,6 +73,8 @@ public sealed record Finding(Health Health, string Title, string Text)
     /// <inheritdoc cref="Impact.Outage"/>
     public static Finding Outage(Reason reason, string title, string text = "", string? advice = null) =>
         Warning(reason, title, text, advice) with { Health = Health.Critical, Impact = Impact.Outage };
+
+    internal Finding BlamingServersOf(string backend) => BlamingServers() with { Backend = backend };
 
     internal Finding BlamingServers()
     {

@@ -8,8 +8,16 @@ namespace Buoy.Service.Verdicts;
 public sealed record ProbeSummary(string Url, string Address, string Expected,
     IReadOnlyList<string> PassesOn, IReadOnlyList<string> FailsOn, IReadOnlyList<string> WaitsOn)
 {
+    /// <summary>Whether its site is paused, so that no node runs it.</summary>
+    public bool Paused { get; init; }
+
     public string Describe()
     {
+        if (Paused)
+        {
+            return "waits for the end of its site's pause";
+        }
+
         (string Verb, IReadOnlyList<string> Nodes)[] parts =
             [("fails", FailsOn), ("passes", PassesOn), ("has no result yet", WaitsOn)];
         return string.Join(", ", parts.Where(static part => part.Nodes.Count > 0)
@@ -36,7 +44,8 @@ public sealed class ProbeFindings(ClusterOverview o)
         All.Select(Summarize).OrderBy(static probe => probe.FailsOn.Count == 0);
 
     /// <summary>Whether there is at least one probe, and each has passed on some node and fails on none.</summary>
-    public bool Pass => Summaries.Count > 0 && Summaries.All(static p => p is { PassesOn.Count: > 0, FailsOn: [] });
+    public bool Pass => Summaries.Any(static p => !p.Paused)
+        && Summaries.All(static p => p is { Paused: true } or { PassesOn.Count: > 0, FailsOn: [] });
 
     public IEnumerable<Finding> Problems =>
     [
@@ -60,7 +69,10 @@ public sealed class ProbeFindings(ClusterOverview o)
     }
 
     /// <summary>Returns the online nodes that run a probe. One that has just joined may not yet.</summary>
-    public IEnumerable<string> RunnersOf(Probe probe) => NodesFor(probe).Intersect(_nodes.Select(static n => n.Node));
+    public IEnumerable<string> RunnersOf(Probe probe) =>
+        IsPaused(probe) ? [] : NodesFor(probe).Intersect(_nodes.Select(static n => n.Node));
+
+    public bool IsPaused(Probe probe) => o.Facts.Membership.Holds?.Pauses(probe) == true;
 
     /// <summary>The online nodes that should run a probe.</summary>
     public IEnumerable<string> NodesFor(Probe probe)
@@ -80,7 +92,10 @@ public sealed class ProbeFindings(ClusterOverview o)
     private ProbeSummary Summarize(Probe probe)
     {
         var nodes = RunnersOf(probe).ToLookup(node => ReportOf(node, probe)?.Result.Passed);
-        return new(probe.Url, probe.Address, probe.Expectation, [.. nodes[true]], [.. nodes[false]], [.. nodes[null]]);
+        return new(probe.Url, probe.Address, probe.Expectation, [.. nodes[true]], [.. nodes[false]], [.. nodes[null]])
+        {
+            Paused = IsPaused(probe),
+        };
     }
 
     private Finding? Problem(Probe probe)

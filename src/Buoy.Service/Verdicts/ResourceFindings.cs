@@ -25,7 +25,7 @@ internal sealed class ResourceFindings(ClusterOverview o)
                    : outage with { Advice = MoveAdvice(impairment) + ImpairmentText.Advice(impairment) },
             .. from row in impairments.Count == 0 ? rows : []
                where row.Name == "BACKEND" && row.State.StartsWith("DOWN", StringComparison.Ordinal)
-               select Outage(Reason.BackendDown, $"Backend {row.Proxy} has no server up").BlamingServers(),
+               select Outage(Reason.BackendDown, $"Backend {row.Proxy} has no server up").BlamingServersOf(row.Proxy),
         ];
     }
 
@@ -45,7 +45,7 @@ internal sealed class ResourceFindings(ClusterOverview o)
                ForeignListener.Advice) with { Quote = l.Text },
         .. from same in ImpairmentText.Grouped(o.Model)
            let impairment = same.First
-           where o.Takeover.All(t => t.Quote != impairment.Reason)
+           where o.Takeover.All(t => t.Quote != impairment.Reason) && !PlannedWork.Excuses(o, impairment)
            let isStart = impairment.Kind == NodeImpairment.Start
            let title = isStart ? $"{impairment.Node} could not start {impairment.Resource} now" : same.Title
            select Warning(ReasonOf(impairment), title, "", AdviceFor(impairment)) with

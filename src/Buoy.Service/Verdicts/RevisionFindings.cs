@@ -47,8 +47,8 @@ internal sealed class RevisionFindings(ClusterOverview o)
         return _reports.Count > 1 ? $"buoy apply {option} {report.Resource}" : $"buoy apply {option}";
     }
 
-    private static bool IsFailure(Finding finding) =>
-        finding.Reason is Reason.ProbeFails or Reason.ClientsFail or Reason.NoListener or Reason.BackendDown;
+    private static bool IsFailure(Finding finding) => !finding.IsIntended
+        && finding.Reason is Reason.ProbeFails or Reason.ClientsFail or Reason.NoListener or Reason.BackendDown;
 
     private IEnumerable<Finding> LostRenewals(RevisionReport report)
     {

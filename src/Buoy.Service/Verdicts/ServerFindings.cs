@@ -35,7 +35,7 @@ internal sealed class ServerFindings(ClusterOverview overview, IReadOnlyList<Ser
 
         return _servers.Where(static server => server.IsDown).Select(static server => server.Proxy).Distinct()
             .Select(static backend =>
-                Finding.Warning(Reason.BackendDown, $"Backend {backend} has no server up").BlamingServers());
+                Finding.Warning(Reason.BackendDown, $"Backend {backend} has no server up").BlamingServersOf(backend));
     }
 
     private Finding WithDoubt(Finding finding)

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Buoy.Control;
 
 namespace Buoy.Service.Verdicts;
 
@@ -67,6 +68,14 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     /// <summary>The states of the servers that stay out of rotation until <c>buoy server ready</c>.</summary>
     public IReadOnlyDictionary<string, string> HeldServers { get; init; } = new Dictionary<string, string>();
 
+    public IReadOnlyList<PausedSite> PausedSites { get; init; } = [];
+
+    /// <inheritdoc cref="HoldsReport.Blocks"/>
+    public int Blocks { get; init; }
+
+    /// <inheritdoc cref="HoldsReport.LatestBlocks"/>
+    public IReadOnlyList<BlockedNetwork> LatestBlocks { get; init; } = [];
+
     public int DrainingConnections { get; init; }
 
     public string? LastEvent { get; init; }
@@ -89,6 +98,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         var servers = rows.Where(static r => r.IsServer)
             .GroupBy(static r => r.Address.Contains(':') ? r.Address : $"{r.Proxy}/{r.Name}")
             .Select(static same => same.Any(static s => s.IsUp)).ToList();
+        var holds = o.Facts.Membership.Holds ?? HoldsReport.None;
         return new ServiceSummary(verdict.State, verdict.Headline)
         {
             Served = verdict.Served, FailoverReady = verdict.FailoverReady, ActiveNodes = o.Active,
@@ -106,6 +116,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             Servers = servers.Count > 0 ? servers.Count : null,
             ServersUp = servers.Count > 0 ? servers.Count(static isUp => isUp) : null,
             HeldServers = o.Facts.Membership.Sharing?.HeldServers ?? new Dictionary<string, string>(),
+            PausedSites = holds.Paused, Blocks = holds.Blocks, LatestBlocks = holds.LatestBlocks,
             DrainingConnections = o.Facts.Drains.Sum(static d => d.Connections),
             LastEvent = o.Facts.Failovers is [.., var last]
                 ? Finding.Plain($"{o.LastEvent.Title}: {last.Cause}") : null,

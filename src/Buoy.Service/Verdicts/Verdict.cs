@@ -25,6 +25,7 @@ public sealed class Verdict
         _o = overview;
         bool needsRows = !_o.Clients.AreCounted && _o.ActiveNames.Contains(_o.Facts.Membership.NodeName);
         var found = new ServerFindings(_o, rows).Complete(Collect(needsRows ? rows : []));
+        found = new PlannedWork(_o, rows).Explain(found);
         found = new RevisionFindings(_o).WithWayBack(found);
         Served = AreClientsServed(found);
         FailoverReady = Readiness(found);

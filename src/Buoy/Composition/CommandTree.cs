@@ -9,6 +9,7 @@ using Buoy.Features.Demo;
 using Buoy.Features.Deploy;
 using Buoy.Features.Draining;
 using Buoy.Features.Drill;
+using Buoy.Features.Holds;
 using Buoy.Features.Invocation;
 using Buoy.Features.Kubernetes;
 using Buoy.Features.Migrate;
@@ -59,12 +60,15 @@ internal static class CommandTree
             ApplyCommand.Diff, ApplyCommand.DiffFailed),
         new("revisions", "list the sets of those files that have served clients", RevisionsCommand.Create),
         new("reload", "load a changed haproxy.cfg without failing a request", ReloadCommand.Create),
-        new("site add | remove | ...", "list web sites, or add one to haproxy.cfg or remove it",
-            static () => SiteCommand.Create()),
+        new("site add | pause | ...", "list web sites, add or remove one, or pause it for planned work",
+            static () => SiteCommand.Create(PauseCommand.Pause(), PauseCommand.Resume())),
         new("server add | drain | ...", "list servers, add or remove one, or take one out and back",
             static () => ServerCommand.Create(ServerEditCommands.All())),
         new("deploy BACKEND --each CMD", "run a command for one server after the other, while the rest serve",
             DeployCommand.Create),
+        new("block CLIENT --for TIME", "refuse an address or a network on all nodes, or list the blocks",
+            BlockCommand.Block),
+        new("unblock CLIENT", "end a block before its time", BlockCommand.Unblock),
         new("node standby | online | ...", "list nodes, take one out of service and back, or remove it",
             NodeCommand.Create),
         new("move [NODE]", "move the floating IP to another node", MoveCommand.Create),

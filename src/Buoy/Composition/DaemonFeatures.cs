@@ -10,6 +10,7 @@ using Buoy.Features.Apply;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Draining;
 using Buoy.Features.Evidence;
+using Buoy.Features.Holds;
 using Buoy.Features.Kubernetes;
 using Buoy.Features.Probes;
 using Buoy.Features.Protection;
@@ -44,9 +45,13 @@ internal sealed record DaemonFeatures(
         Balancers.Served = ServedTrees.In(daemon.StateDirectory);
         var sharing = loop.Try(FaultReport.Files,
             () => new SharingHost(daemon, Balancers, new DaemonTrials(daemon.Call), Writable, Pod.GetsFilesAtStart));
+
+        // Only the sharing reads the journal from the disk, and writes it there.
+        var holds = sharing is null ? null : new HoldHost(daemon, Balancers.Hub);
+        var nodeAddresses = new NodeAddresses(daemon.Engine, daemon.ReportedAddresses);
         var probes = new ProbeHost(loop, daemon.Engine.LocalNodeId, daemon.Controller, daemon.Send, daemon.Logger)
         {
-            NodeAddresses = new NodeAddresses(daemon.Engine, daemon.ReportedAddresses).All,
+            NodeAddresses = nodeAddresses.All, IsPaused = probe => holds?.Pauses(probe) == true,
         };
         var traffic = new TrafficHost(
             loop, daemon.Addresses!, Balancers, daemon.Controller, daemon.Send, text => Log.Guard(daemon.Logger, text))
@@ -55,6 +60,7 @@ internal sealed record DaemonFeatures(
         };
         var history = new HistoryHost(daemon, Balancers.Hub, () => traffic.Serving, () => Balancers.Setups.Count > 0);
         var clients = new ClientHost(daemon, history, resource => sharing?.IsGoingBack(resource) == true);
+        var survey = new HoldSurvey(Balancers, daemon.RunDirectory, clients.Recent, nodeAddresses.All);
         Balancers.Counted = clients.OnCounts;
         traffic.Failing = clients.Failing;
         var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);
@@ -74,7 +80,7 @@ internal sealed record DaemonFeatures(
         // behind its records.
         return
         [
-            acme, quic, replica, sharing, reload, traffic, history, evidence, probes, alerts, relay,
+            acme, quic, replica, sharing, holds, reload, traffic, history, evidence, probes, alerts, relay,
             new DrainHost(daemon), protection,
         ];
 
@@ -83,7 +89,7 @@ internal sealed record DaemonFeatures(
 
         Task<string> ServeRelayed(string text)
         {
-            if (clients.Serve(text) is { } response)
+            if ((clients.Serve(text) ?? survey.Serve(text)) is { } response)
             {
                 return response;
             }

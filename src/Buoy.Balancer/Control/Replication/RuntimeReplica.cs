@@ -46,6 +46,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly RuntimeDigests _digests;
     private readonly NewerFiles _files;
     private readonly ServerHolds _holds;
+    private readonly GateKeeper _gate;
     private readonly FailedServers _failed;
     private readonly long _startedAt = Journal.StampOf(DateTimeOffset.UtcNow);
     private FrameLink? _link;
@@ -76,6 +77,7 @@ internal sealed class RuntimeReplica : IDisposable
         _digests = new RuntimeDigests(plane, IsOwn);
         _files = new NewerFiles(plane.State.Config, _journal, _digests, Mark);
         _holds = new ServerHolds(plane, _journal, _digests);
+        _gate = new GateKeeper(loop, plane, taken => _link?.Send(new Frame(FrameKind.HoldsObeyed, Stamp: taken)));
         _failed = new FailedServers(plane);
         plane.Operations.Resolved += _failed.OnResolved;
         _traffic = new TrafficReporter(plane) { IsHeld = _holds.Has };
@@ -359,6 +361,9 @@ internal sealed class RuntimeReplica : IDisposable
             case { Kind: FrameKind.Held }:
                 _holds.Take(ServerStateOverride.Read(frame));
                 break;
+            case { Kind: FrameKind.Hold }:
+                _gate.Take(frame);
+                break;
             case { Kind: FrameKind.FailedServersRequest }:
                 _link?.Send(new Frame(FrameKind.FailedServers, Body: _failed.Describe()));
                 break;
@@ -515,6 +520,7 @@ internal sealed class RuntimeReplica : IDisposable
     /// </summary>
     private void OnCaughtUp(bool isReload)
     {
+        _gate.Publish();
         _isReload |= isReload;
         if (isReload)
         {
@@ -660,6 +666,7 @@ internal sealed class RuntimeReplica : IDisposable
     {
         _loop.Schedule(TickMs, Tick);
         Tables.Limit();
+        _gate.Tick();
         _counts?.Report();
         if (CanReport && _traffic.Report() is { } traffic)
         {

@@ -40,6 +40,11 @@ internal sealed unsafe class SessionStart<TPoller>(
     public Outcome Begin(Stream* c)
     {
         _shard.Trace?.Accept(_shard, c);
+        if (_shard.Gate.Blocks(c->Address))
+        {
+            return RefuseBlocked(c);
+        }
+
         if (_streams.Begin(c) is { } st && _config.Proxies[c->Frontend].Rules is { } rules
             && !MayBegin(c, st, rules.Connection, Counter.DeniedConnections))
         {
@@ -272,6 +277,11 @@ internal sealed unsafe class SessionStart<TPoller>(
             _destinations.Keep(c, destination);
         }
 
+        if (_shard.Gate.Blocks(c->Address))
+        {
+            return RefuseBlocked(c);
+        }
+
         if (magic == 0 && _streams.Of(c) is { } st)
         {
             st.ReceivedProxy = true;
@@ -313,6 +323,15 @@ internal sealed unsafe class SessionStart<TPoller>(
 
         bool net = _config.Binds[c->Bind].NetScalerMagic is not null || _streams.Of(c) is { ExpectsNetScaler: > 0 };
         return Refuse(c, net ? ConnectionError.NetScalerTimeout : ConnectionError.ProxyTimeout);
+    }
+
+    /// <summary>Like <c>tcp-request connection reject</c>, it logs nothing, so a flood fills no disk.</summary>
+    private static Outcome RefuseBlocked(Stream* c)
+    {
+        CountAtEntrance(c, Counter.DeniedConnections);
+        c->FrontendCounters[(int)Counter.SessionsTotal]--;
+        Sockets.ResetAtClose(c->Client.Fd);
+        return Next.Close;
     }
 
     private Outcome Refuse(Stream* c, ConnectionError error)

@@ -28,6 +28,16 @@ internal sealed unsafe class TrafficCounter(ShardContext shard, Workspace work, 
         c->Mark.Set(site < 0 ? c->Frontend : site, method, target.PathAndQuery);
     }
 
+    /// <summary>Counts a request for a paused site. Without its mark, its end counts for nothing.</summary>
+    public void OnPaused(Stream* c)
+    {
+        int site = c->TakeMark().Site;
+        if (!c->ListenerContext->IsForProbes)
+        {
+            _tally.CountPaused(site);
+        }
+    }
+
     /// <summary>Called when a request or a TCP stream ends.</summary>
     public void OnEnd(Stream* c)
     {
@@ -40,6 +50,12 @@ internal sealed unsafe class TrafficCounter(ShardContext shard, Workspace work, 
 
         int site = mark.IsSet ? mark.Site : c->Frontend;
         if ((isHttp ? OfRequest(c, mark) : OfConnection(c)) is not { } outcome)
+        {
+            return;
+        }
+
+        // What a block does to its clients is meant, and must not count against a site or a commit.
+        if (outcome != RequestOutcome.Served && shard.Gate.Blocks(c->Address))
         {
             return;
         }

@@ -20,7 +20,8 @@ namespace Buoy.Balancer.Engine.Messages;
 internal sealed unsafe class HttpExchange<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
     LocalPages pages, RequestSampler sampler,
-    Wire<TPoller> wire, ServerConnector<TPoller> path, Http1<TPoller> http, HttpRules<TPoller> rules)
+    Wire<TPoller> wire, ServerConnector<TPoller> path, Http1<TPoller> http, HttpRules<TPoller> rules,
+    PauseResponder<TPoller> pauses)
     where TPoller : struct, IPoller
 {
     private readonly ShardContext _shard = shard;
@@ -37,6 +38,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     private readonly ServerConnector<TPoller> _path = path;
     private readonly Http1<TPoller> _http = http;
     private readonly HttpRules<TPoller> _rules = rules;
+    private readonly PauseResponder<TPoller> _pauses = pauses;
 
     /// <summary>
     /// Step 3: handles a request whose complete headers are in the scratch buffer, perhaps followed by more bytes.
@@ -49,6 +51,11 @@ internal sealed unsafe class HttpExchange<TPoller>(
             _sampler.OnRequest(c);
             _accounts.Traffic?.OnRequest(c);
             _http.TakeRequest(c);
+            if (_shard.Gate.Paused is { } paused && _pauses.Find(c, paused) is { } pause)
+            {
+                ruled?.NextRequest();
+                return _pauses.Respond(c, have, pause);
+            }
         }
 
         if (ruled is not null)

@@ -38,13 +38,15 @@ internal sealed unsafe class Replies<TPoller>(
     /// Sends an error for a request that was parsed. The connection stays open, unless the error page, the client or an
     /// unread rest of the request requires a close.
     /// </summary>
-    public Outcome SendError(Stream* c, int status)
+    public Outcome SendError(Stream* c, int status) => SendPage(c, status, ErrorReplies.Get(
+        _config.Proxies[c->Backend >= 0 ? c->Backend : c->Frontend], _config.Proxies[c->Frontend], status));
+
+    /// <inheritdoc cref="SendError"/>
+    public Outcome SendPage(Stream* c, int status, ErrorPage page)
     {
         c->Status = (short)status;
         c->Flags |= StreamFlags.Answered;
         CountStatus(c, status, own: true);
-        var page = ErrorReplies.Get(
-            _config.Proxies[c->Backend >= 0 ? c->Backend : c->Frontend], _config.Proxies[c->Frontend], status);
         if (page.Head.Length == 0 || page.Head.Length > _work.ScratchSize)
         {
             // An empty errorfile: the connection ends without an answer.

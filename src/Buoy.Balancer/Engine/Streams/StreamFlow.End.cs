@@ -419,6 +419,23 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         Follow(c, HttpExchange<TPoller>.Killed(c, cause));
     }
 
+    /// <summary>Closes a blocked client without a response. An HTTP/2 stream leaves its connection to others.</summary>
+    public void Expel(Stream* c)
+    {
+        if (c->Client.Has(LinkFlags.Carrier))
+        {
+            AbortMultiplexed(&c->Client);
+        }
+        else if (c->State == StreamState.Spliced)
+        {
+            Kill(c, 'K');
+        }
+        else
+        {
+            Follow(c, Outcome.Fail(0, 'K', c->Has(StreamFlags.Http) ? 'D' : '-'));
+        }
+    }
+
     /// <summary>Handles the daemon's report about a stream that the kernel forwards.</summary>
     public void OnSpliced(Buoy.Splice.SpliceMessage message)
     {

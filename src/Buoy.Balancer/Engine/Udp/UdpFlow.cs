@@ -40,6 +40,8 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
 
     public int Server => _record.Server;
 
+    public DatagramAddress Client => _record.Path.Remote;
+
     /// <summary>Whether the flow's server is down, in maintenance, or at another address.</summary>
     public bool HasLostServer =>
         Shard.Context.Servers[Server].Eligible == 0 || Shard.Context.Servers[Server].Epoch != Epoch;

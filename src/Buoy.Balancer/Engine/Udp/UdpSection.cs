@@ -47,6 +47,12 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
     public UdpFlow? BeginFlow(UdpListener listener, in DatagramPath path)
     {
         Frontend[(int)Counter.ConnectionsTotal]++;
+        if (IsBlocked(path.Remote))
+        {
+            Frontend[(int)Counter.DeniedConnections]++;
+            return null;
+        }
+
         ref int flows = ref _plane.Udp.FlowsOf(proxy.Index);
         if (Interlocked.Increment(ref flows) > Volatile.Read(ref _plane.FrontendMaxConn[proxy.Index]) || _isDisabled)
         {
@@ -119,6 +125,8 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
         Failing.OnRefusal(server);
     }
 
+    private bool IsBlocked(DatagramAddress client) => shard.Context.Gate.Blocks(*(SocketAddressBytes*)&client);
+
     private uint? HashOf(DatagramAddress client)
     {
         if (proxy.Balance.Algorithm != "source")
@@ -185,6 +193,14 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
 
     public static void Enable(UdpSection[] sections, int index, bool enabled) =>
         Array.Find(sections, s => s.Proxy.Index == index)?._isDisabled = !enabled;
+
+    public static void EndBlockedFlows(UdpSection[] sections)
+    {
+        foreach (var flow in sections.SelectMany(static s => s.Pool.Active().Where(f => s.IsBlocked(f.Client))))
+        {
+            flow.End("KD");
+        }
+    }
 
     /// <param name="asked">True if the runtime API requested it, and false if a health check did.</param>
     public static void EndFlowsTo(UdpSection[] sections, int server, bool asked)

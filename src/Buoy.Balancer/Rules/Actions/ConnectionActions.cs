@@ -46,16 +46,28 @@ internal sealed unsafe class AddressAction(SampleExpression expression, bool sou
         }
 
         run.AddressChanged = true;
-        if (source)
-        {
-            scope.Source = address;
-        }
-        else
+        if (!source)
         {
             scope.Destination = address;
+            return RuleResult.Continue;
         }
 
-        return RuleResult.Continue;
+        scope.Source = address;
+        return scope.State?.Gate.Blocks(address) == true ? RefuseBlocked(run) : RuleResult.Continue;
+    }
+
+    /// <summary>A request comes on a proxy's connection, which must stay open for the proxy's other clients.</summary>
+    private static RuleResult RefuseBlocked(RuleRun run)
+    {
+        if (!run.Scope.Request.Present)
+        {
+            return RuleResult.Reject;
+        }
+
+        run.Reply = null;
+        run.ReplyStatus = 403;
+        run.ReplyCause = 'P';
+        return RuleResult.Reply;
     }
 }
 

@@ -47,12 +47,13 @@ internal sealed class HistoryReader(TrafficStore store, long now)
                 Incidents.Join(incidents.Concat(of.Kind == SubjectKind.Server ? [] : outages)))
             {
                 Availability = counts.Total == 0 ? null : uptime * (1 - ((double)counts.Failed / counts.Total)),
+                Planned = counts.Paused,
             };
         }
 
         List<TrafficFigures> All(SubjectKind kind) =>
         [
-            .. summary.Counts.Where(row => row.Key.Kind == kind && row.Value.Total > 0)
+            .. summary.Counts.Where(row => row.Key.Kind == kind && !row.Value.IsEmpty)
                 .OrderByDescending(static row => row.Value.Total).ThenBy(row => row.Key.Name, StringComparer.Ordinal)
                 .Select(static row => row.Key).ToList().Select(Figures),
         ];

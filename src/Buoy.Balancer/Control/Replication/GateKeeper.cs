@@ -1,0 +1,124 @@
+using Buoy.Balancer.State;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>
+/// Keeps the <see cref="ClientGate"/> as the daemon's entries and the clock say. Blocks end here by their time, so
+/// they also end in a balancer without a daemon. Control thread only.
+/// </summary>
+/// <param name="confirm">Tells the daemon up to which frame the shards obey.</param>
+internal sealed class GateKeeper(EventLoop loop, ControlPlane plane, Action<long> confirm)
+{
+    /// <summary>A long list comes in many frames, and each change sorts all networks.</summary>
+    private const int GatherMs = 20;
+
+    private readonly BlockList _blocks = new();
+    private readonly Dictionary<string, SitePause> _pauses = [];
+    private long _taken, _confirmed, _nextEnd = long.MaxValue;
+    private bool _haveBlocksChanged, _isDue;
+
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+
+    public void Take(Frame hold)
+    {
+        if (!ClientHolds.IsPause(hold))
+        {
+            _blocks.Take(hold);
+            _haveBlocksChanged = true;
+        }
+        else if (SitePause.Read(hold) is { } pause)
+        {
+            _pauses[hold.Key] = pause;
+        }
+        else
+        {
+            _pauses.Remove(hold.Key);
+        }
+
+        _taken = hold.Stamp;
+        _confirmed = 0;
+        if (!_isDue)
+        {
+            _isDue = true;
+            loop.Schedule(GatherMs, Publish);
+        }
+    }
+
+    /// <summary>Called once a second.</summary>
+    public void Tick()
+    {
+        long now = Now;
+        _haveBlocksChanged |= now >= _nextEnd;
+        if (_haveBlocksChanged || _pauses.Values.Any(pause => !pause.Holds(now)))
+        {
+            Publish();
+        }
+    }
+
+    /// <summary>A new process calls it before its first client.</summary>
+    public void Publish()
+    {
+        _isDue = false;
+        PublishPauses();
+        if (_haveBlocksChanged)
+        {
+            PublishBlocks();
+        }
+
+        if (_confirmed != _taken)
+        {
+            _confirmed = _taken;
+            Confirm(_taken);
+        }
+    }
+
+    private void PublishPauses()
+    {
+        long now = Now;
+        foreach (string ended in _pauses.Where(p => !p.Value.Holds(now)).Select(static p => p.Key).ToList())
+        {
+            _pauses.Remove(ended);
+        }
+
+        if (_pauses.Count == 0)
+        {
+            plane.State.Gate.Paused = null;
+            return;
+        }
+
+        if (plane.State.Traffic is { } tallies)
+        {
+            tallies.Sites = tallies.Sites.With(_pauses.Values.Select(static pause => pause.Name));
+        }
+
+        plane.State.Gate.Paused = new(_pauses.Values);
+    }
+
+    private void PublishBlocks()
+    {
+        long now = Now;
+        _haveBlocksChanged = false;
+        _nextEnd = _blocks.NextEnd(now);
+        if (_blocks.Count(now) == 0)
+        {
+            plane.State.Gate.Blocked = null;
+            return;
+        }
+
+        plane.State.Gate.Blocked = new(_blocks.Active(now).Select(static block => block.Network));
+        plane.DataPlane?.CloseBlocked();
+    }
+
+    private void Confirm(long taken)
+    {
+        if (plane.DataPlane is { } shards)
+        {
+            shards.Ping(() => plane.Post(() => confirm(taken)));
+            return;
+        }
+
+        confirm(taken);
+    }
+}
