@@ -1,9 +1,11 @@
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 
 namespace Buoy.Replication;
 
 /// <summary>A network of either family as numbers. IPv4 has its mapped form, <c>::ffff:0:0/96</c>.</summary>
+[SuppressMessage("Design", "CA1036", Justification = "The order is only for sorting.")]
 public readonly record struct ClientNetwork(UInt128 First, byte Length) : IComparable<ClientNetwork>
 {
     private const int MappedLength = 96;
@@ -70,12 +72,4 @@ public readonly record struct ClientNetwork(UInt128 First, byte Length) : ICompa
         var address = new IPAddress(IsIPv4 ? bytes[12..] : bytes);
         return Length == 128 ? $"{address}" : $"{address}/{Prefix}";
     }
-
-    public static bool operator <(ClientNetwork left, ClientNetwork right) => left.CompareTo(right) < 0;
-
-    public static bool operator >(ClientNetwork left, ClientNetwork right) => left.CompareTo(right) > 0;
-
-    public static bool operator <=(ClientNetwork left, ClientNetwork right) => left.CompareTo(right) <= 0;
-
-    public static bool operator >=(ClientNetwork left, ClientNetwork right) => left.CompareTo(right) >= 0;
 }

@@ -128,7 +128,8 @@ def test_holds_outlast_a_commit_a_failover_and_a_restart_and_end_by_their_time()
     shop.await_shoppers(60)
     paused, blocked = Knocker(shop, OTHER, OLD), Knocker(shop, BANNED, HOST)
     second.write("/root/page.html", "<p>Back at six")
-    second.shell(f"buoy site pause {OLD} --page /root/page.html --for {SECONDS}s; rm /root/page.html")
+    second.shell(f"buoy site pause {OLD} --page /root/page.html --for {SECONDS}s")
+    second.file("/root/page.html").unlink()
     first.shell(f"buoy block 10.8.5.0/24 --for {SECONDS}s")
     began = time.time()
 
@@ -238,7 +239,8 @@ def test_block_closes_and_refuses_every_kind_of_connection():
 
     status, said = first.attempt(f"buoy unblock {BANNED}")
     assert status == 1 and "buoy unblock 10.8.5.0/24" in said
-    first.shell("buoy unblock 10.8.5.0/24; buoy unblock 10.8.5.0/24")
+    assert "is unblocked" in first.shell("buoy unblock 10.8.5.0/24")
+    assert "not in the list" in first.shell("buoy unblock 10.8.5.0/24")
     assert get(shop, BANNED)[0] == 200 and echoes(udp)
     assert [block["network"] for block in json.loads(second.shell("buoy block --list --json"))] == ["2001:db8::/32"]
     assert all(0 < status < 400 for status in shop.shoppers_since(0))
