@@ -11,7 +11,7 @@ from pathlib import Path
 import large
 from lab.system import DEPLOYED, Failure, require, sh
 
-from .results import RIVAL, Row, Setup, Values
+from .results import RIVAL, START, Row, Setup, Values
 
 DOWNLOAD_BYTES = 20_000_000
 TO_SERVER = "  default_backend b\nbackend b\n  server s 127.0.0.1:9000\n"
@@ -75,7 +75,7 @@ def serve_downloads() -> None:
 def start(setup: Setup) -> list[Row]:
     (config := setup.directory / "start.cfg").write_text(large.HEAD + large.write_servers(Path(), Path()))
     return by_turns(setup, setup.rounds, lambda command: {
-        "a start with 10,000 servers, CPU ms": large.start(command, config, scrapes=False)[large.START]})
+        START: large.start(command, config, scrapes=False)[large.START]})
 
 
 def paused(setup: Setup) -> list[Row]:
