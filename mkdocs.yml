@@ -80,7 +80,6 @@ nav:
       - SECURITY.md
       - docs/reference/security-fixes.md
       - CHANGELOG.md
-      - docs/reference/earlier-releases.md
   - Development:
       - ARCHITECTURE.md
       - CONTRIBUTING.md
