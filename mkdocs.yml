@@ -10,46 +10,47 @@ hooks:
   - packaging/mkdocs_hooks.py
 nav:
   - README.md
-  - Start:
-      - docs/tutorial.md
+  - A web site:
       - docs/web-site.md
-      - docs/concepts.md
-      - docs/comparison.md
-      - docs/examples.md
-  - Install:
-      - docs/install.md
-      - docs/kubernetes.md
-      - docs/automation.md
-      - docs/migrate.md
-      - docs/own-service.md
-      - docs/keepalived.md
-      - docs/checklist.md
-  - Operate:
-      - docs/status.md
       - docs/daily.md
-      - docs/traffic.md
-      - docs/console.md
       - docs/changes.md
-      - docs/pair.md
-      - docs/maintenance.md
-      - docs/scale-out.md
-      - docs/upgrade.md
+      - docs/status.md
+      - docs/traffic.md
       - docs/alerts.md
-      - docs/monitoring.md
-      - docs/security.md
-  - Recover:
-      - docs/troubleshoot.md
+      - docs/recipes.md
+      - docs/tls.md
+      - docs/maintenance.md
       - docs/recover.md
-  - Failover:
-      - docs/failover.md
+      - docs/checklist.md
+  - A Kubernetes endpoint:
+      - docs/tutorial.md
+      - docs/kubernetes.md
       - docs/protection.md
       - docs/split-brain.md
+  - From Pacemaker or keepalived:
+      - docs/comparison.md
+      - docs/migrate.md
+      - docs/cluster.md
+      - docs/own-service.md
+      - docs/keepalived.md
+  - Install and operate:
+      - docs/concepts.md
+      - docs/examples.md
+      - docs/install.md
+      - docs/automation.md
+      - docs/upgrade.md
+      - docs/console.md
+      - docs/monitoring.md
+      - docs/security.md
+      - docs/troubleshoot.md
+  - Failover:
+      - docs/failover.md
+      - docs/pair.md
       - docs/routed.md
       - docs/clouds.md
+      - docs/scale-out.md
   - Balancer:
-      - docs/recipes.md
       - docs/reference/differences.md
-      - docs/tls.md
       - docs/http3.md
       - docs/udp.md
       - docs/reference/extensions.md
@@ -71,6 +72,8 @@ nav:
       - docs/reference/traffic.md
       - docs/reference/edits.md
       - docs/reference/trial.md
+      - docs/reference/commits.md
+      - docs/reference/backups.md
       - docs/reference/alerts.md
       - docs/reference/drill.md
       - docs/reference/fencing.md

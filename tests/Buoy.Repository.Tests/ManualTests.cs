@@ -18,6 +18,8 @@ public sealed partial class ManualTests
 
     private static readonly string Docs = Path.Combine(SharedData.Repository, "docs");
 
+    private static readonly string Readme = Path.Combine(SharedData.Repository, "README.md");
+
     private static readonly string[] Pages =
     [
         .. Directory.GetFiles(Docs, "*.md").Concat(Directory.GetFiles(Path.Combine(Docs, "reference"), "*.md"))
@@ -96,11 +98,22 @@ public sealed partial class ManualTests
     [Fact]
     public void Pages_ForOperators_AreShort()
     {
-        // Commands and sample output do not count.
-        static int Words(string file) => File.ReadLines(file).Where(static l => l is not [' ', ' ', ' ', ' ', ..])
-            .Sum(static l => l.Split(' ').Count(static word => word.Any(char.IsLetterOrDigit)));
         Assert.InRange(Directory.GetFiles(Docs, "*.md").Sum(Words), 1, 30_000);
-        Assert.InRange(Words(Path.Combine(SharedData.Repository, "README.md")), 1, 800);
+        Assert.InRange(Directory.GetFiles(Path.Combine(Docs, "reference"), "*.md").Sum(Words), 1, 40_000);
+        Assert.InRange(Words(Path.Combine(Docs, "dev", "figures.md")), 1, 2600);
+        Assert.InRange(Words(Readme), 1, 760);
+    }
+
+    /// <summary>README names these pages in one row. They are all that this reader needs in the first month.</summary>
+    [Fact]
+    public void Pages_ForAWebSite_AreShortAndNeedNoPacemaker()
+    {
+        string row = File.ReadLines(Readme).Single(static l => l.Contains("**run a web site**"));
+        string[] pages = [.. Regex.Matches(row, @"docs/(\S+\.md)").Select(m => Path.Combine(Docs, m.Groups[1].Value))];
+        Assert.NotEmpty(pages);
+        Assert.InRange(pages.Append(Readme).Sum(Words), 1, 8000);
+        Assert.All(pages, static page =>
+            Assert.DoesNotMatch(@"\b(CIB|cibadmin|crm\w*|Kubernetes|Pacemaker)\b", File.ReadAllText(page)));
     }
 
     [Theory]
@@ -108,6 +121,10 @@ public sealed partial class ManualTests
     [InlineData("mkdocs.yml")]
     public void Pages_OfTheManual_AreListed(string file) => Assert.All(Pages,
         page => Assert.Contains($"docs/{page}.md", File.ReadAllText(Path.Combine(SharedData.Repository, file))));
+
+    /// <summary>Commands and sample output do not count.</summary>
+    private static int Words(string file) => File.ReadLines(file).Where(static l => l is not [' ', ' ', ' ', ' ', ..])
+        .Sum(static l => l.Split(' ').Count(static word => word.Any(char.IsLetterOrDigit)));
 
     /// <summary>Code that begins with a program's name; other code is what programs print or read.</summary>
     [GeneratedRegex("(?<=^ {4})" + Programs + ".*|(?<=`)" + Programs + "[^`\n]*(?=`)", RegexOptions.Multiline)]

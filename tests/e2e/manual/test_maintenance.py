@@ -47,7 +47,7 @@ def test_routine(site):
 
 
 def test_second_address(site):
-    (load,), ((remove,), _) = blocks("Add a floating IP"), blocks("Change the floating IP")
+    (load,), ((remove,),) = blocks("Add a floating IP"), blocks("Change the floating IP")
     first, _ = open_shop(site)
     with site.load():
         assert "broadcast" in on(first, "! buoy address add $(ip -4 r s table local | awk '/^broadcast 192/{a=$2} "

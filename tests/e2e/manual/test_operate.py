@@ -33,7 +33,7 @@ def install(site, kind):
 
 
 def test_operate(site, kind):
-    """docs/maintenance.md and docs/status.md."""
+    """docs/maintenance.md, docs/status.md and docs/cluster.md."""
     address, balancer, _, _ = install(site, kind)
     first, second = site.nodes
     with site.load():

@@ -6,7 +6,8 @@ from ..machine import Machine
 from ..system import REPOSITORY, Failure, until
 from .site import on
 
-PAGES = "recover", "maintenance", "upgrade", "own-service", "web-site", "scale-out", "tls", "recipes"
+PAGES = ("recover", "maintenance", "changes", "cluster", "upgrade", "own-service", "web-site", "scale-out", "tls",
+         "recipes")
 STATUS = "buoy status"
 # A here-document, or a line with its continuations.
 COMMAND = r".*<<'END'\n(?:.*\n)*?END|(?:.*\\\n)*.+"
