@@ -7,6 +7,7 @@ namespace Buoy.Cluster.Tests.Sites;
 public sealed class SiteEditTests
 {
     private const string Shop = "shop.test.example";
+    private const string Login = "http-request forward-auth wiki /oauth2/auth unless { path_beg /oauth2/ }";
 
     private static readonly string[] Kinds = ["plain", "cert", "acme"];
 
@@ -95,6 +96,40 @@ public sealed class SiteEditTests
         Assert.Contains($"-i {Shop} }}\n    http-request redirect scheme https code 301 unless", certbot.Text);
     }
 
+    /// <summary>The bar stands for the place of the new route.</summary>
+    [Theory]
+    [InlineData(Login + ";use_backend wiki if { path_beg /oauth2/ };|use_backend app if { path_beg /static }")]
+    [InlineData(Login + ";use_backend wiki if is_wiki || { path_beg /login/ };|")]
+    [InlineData("use_backend app if is_wiki;use_backend wiki if { path_beg /.well-known/acme-challenge/ };|")]
+    [InlineData("http-request deny if !{ src 10.0.0.0/8 } !{ path_beg /pub/ };use_backend wiki if { path_beg /pub };|")]
+    [InlineData("use_backend banned unless { src 10.0.0.0/8 };|use_backend wiki if { hdr_end(host) .example }")]
+    [InlineData("http-request deny unless { src 10.0.0.0/8 };|use_backend wiki if { src 10.0.0.0/8 }")]
+    [InlineData("|use_backend banned unless is_wiki")]
+    [InlineData("use_backend app if { path_beg /static };use_backend banned if { src 10.0.0.1 }")]
+    [InlineData("use_backend app if { hdr_end(host) .example };use_backend banned if { src 10.0.0.1 }")]
+    public void Route_ComesAfterThoseForAllSites_OrIsRefused(string rules)
+    {
+        using var file = new EditedFile(WithRules(rules.Replace("|use", "use").TrimEnd('|')));
+        if (!rules.Contains('|'))
+        {
+            Assert.Throws<AmbiguousEditException>(() => file.Add(EditedFile.Site("plain", Shop)));
+            return;
+        }
+
+        file.Add(EditedFile.Site("plain", Shop));
+        string route = $"{new SiteLines([Shop]).Route};";
+        Assert.StartsWith(WithRules(rules.Replace(";|", $";{route}").Replace("|use", $"{route}use")), file.Text);
+    }
+
+    [Theory]
+    [InlineData(Login)]
+    [InlineData("use_backend banned if { src 10.0.0.1 }")]
+    public void FrontendForTls_IsNotMadeBesideAGuard(string rule)
+    {
+        using var file = new EditedFile(WithRules(rule));
+        Assert.Throws<AmbiguousEditException>(() => file.Add(EditedFile.Site("cert", Shop)));
+    }
+
     [Fact]
     public void HandWrittenSite_LosesItsAclItsRuleAndItsBackend_ButOnlyAsAWhole()
     {
@@ -134,6 +169,11 @@ public sealed class SiteEditTests
         file.Add(EditedFile.Site("plain", Shop));
         Assert.Throws<FormatException>(() => file.Add(EditedFile.Site("acme", Shop)));
     }
+
+    private static string WithRules(string rules) => EditedFile.Style("named-acls").Replace(
+        "    use_backend blog if is_blog\n    use_backend wiki if is_wiki\n",
+        string.Concat(rules.Split(';', StringSplitOptions.RemoveEmptyEntries).Select(static rule => $"    {rule}\n")))
+        + "backend banned\n    http-request deny\n";
 
     /// <summary>Gives a file other blank lines, comments, trailing blanks, line ends, and a byte order mark.</summary>
     private static string AsSaved(string text, Random random)

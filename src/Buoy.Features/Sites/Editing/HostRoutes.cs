@@ -18,6 +18,14 @@ internal sealed record Entrance(ProxyConfig Proxy, ConfigSection Section)
 
     public bool HasTls => Proxy.Binds.Any(static bind => bind.Tls is { IsOn: true });
 
+    /// <summary>The host names of each of its certificates, in lower case.</summary>
+    public IEnumerable<string[]> CertificateNames(ConfigDraft draft) =>
+        from bind in Proxy.Binds
+        from named in bind.Tls?.Certificates ?? []
+        from path in named.Paths
+        let facts = draft.Config.Certificates.Certificates[path].Facts
+        select facts.HostNames.Select(static name => name.ToLowerInvariant()).ToArray();
+
     public IEnumerable<int> Ports(bool withTls) =>
         from bind in Proxy.Binds
         where bind.EndPoint is not null && bind.Tls is { IsOn: true } == withTls
@@ -37,6 +45,9 @@ internal sealed partial record HostCondition(List<string> Names, List<ConfigLine
 
     /// <summary>It holds exactly for <see cref="Names"/>.</summary>
     public bool IsOnlyNames { get; init; }
+
+    /// <summary>Each is a fetch with its flags and patterns.</summary>
+    public List<(string[] Words, bool MustHold)> Tests { get; } = [];
 
     public static HostCondition Of(ConfigLine rule, ConfigSection section)
     {
@@ -61,15 +72,17 @@ internal sealed partial record HostCondition(List<string> Names, List<ConfigLine
             var acls = section.With("acl").FindAll(acl => acl.Word(1) == word.TrimStart('!'));
             List<string[]> tests = word.TrimStart('!') == "{" ? [Anonymous(words)]
                 : [.. acls.Select(static acl => acl.Words.Skip(2).ToArray())];
-            bool readsHost = tests.Exists(static test => test is [var fetch, ..] && IsHostFetch(fetch));
+            bool readsHost = tests.Exists(IsOnHost);
             var names = tests.ConvertAll(NamesOf);
             bool isList = names.Count > 0 && !names.Contains(null);
             found.Acls.AddRange(acls);
-            found.Names.AddRange(isInverted == isUnless ? names.SelectMany(static some => some ?? []) : []);
+            bool mustHold = isInverted == isUnless;
+            found.Tests.AddRange(tests.Select(test => (test, mustHold)));
+            found.Names.AddRange(mustHold ? names.SelectMany(static some => some ?? []) : []);
             found = found with
             {
                 ReadsHost = found.ReadsHost || readsHost,
-                IsNegated = found.IsNegated || (readsHost && isInverted != isUnless),
+                IsNegated = found.IsNegated || (readsHost && !mustHold),
                 IsOnlyNames = found.IsOnlyNames && isList && beginsAlternative && !isInverted,
             };
             (isInverted, beginsAlternative) = (false, false);
@@ -82,8 +95,8 @@ internal sealed partial record HostCondition(List<string> Names, List<ConfigLine
     public static bool Mentions(ConfigLine line, IReadOnlyCollection<string> names) =>
         line.Words.SelectMany(static word => word.Split(',')).Any(word => names.Contains(Bare(word)));
 
-    private static bool IsHostFetch(string fetch) =>
-        fetch.Contains("host", StringComparison.OrdinalIgnoreCase) || fetch.Contains("_sni", StringComparison.Ordinal);
+    public static bool IsOnHost(string[] test) => test is [var fetch, ..] && (
+        fetch.Contains("host", StringComparison.OrdinalIgnoreCase) || fetch.Contains("_sni", StringComparison.Ordinal));
 
     private static string Bare(string name) => name.Split(':')[0].ToLowerInvariant();
 
@@ -99,7 +112,7 @@ internal sealed partial record HostCondition(List<string> Names, List<ConfigLine
     }
 
     /// <summary>Returns null unless the test compares the whole host name with names that stand in its line.</summary>
-    private static List<string>? NamesOf(string[] test)
+    public static List<string>? NamesOf(string[] test)
     {
         if (test is not [var fetch, .. var rest] || !WholeHost().IsMatch(fetch))
         {

@@ -35,10 +35,6 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
     private static bool RedirectsAll(Entrance entrance) =>
         entrance.Section.Lines.Exists(l => IsRedirectToTls(l) && !HostCondition.Of(l, entrance.Section).ReadsHost);
 
-    private static bool TurnsAway(ConfigLine line) => line.Keyword == "redirect"
-        || (line.Keyword is "http-request" or "tcp-request" && line.Words.Take(3).Any(static action =>
-            action is "deny" or "reject" or "tarpit" or "silent-drop" or "auth" or "return" or "redirect"));
-
     private static SiteEntry EntryOf(Entrance entrance, bool hasTls)
     {
         int usual = hasTls ? HttpsPort : HttpPort;
@@ -174,12 +170,7 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
 
     private bool HasCertificate(Entrance entrance)
     {
-        var names = from bind in entrance.Proxy.Binds
-                    from named in bind.Tls?.Certificates ?? []
-                    from path in named.Paths
-                    from name in draft.Config.Certificates.Certificates[path].Facts.HostNames
-                    select name.ToLowerInvariant();
-        var covered = names.ToHashSet();
+        var covered = entrance.CertificateNames(draft).SelectMany(static names => names).ToHashSet();
         return site.Names.All(name => TlsOffer.Covers(covered, name));
     }
 
@@ -192,24 +183,17 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
         }
     }
 
-    /// <summary>The first rule that matches wins, and one on the path would take the new site's requests too.</summary>
     private void AddRoute(Entrance entrance)
     {
         var section = entrance.Section;
         RefuseHostRules(section);
-        var routes = section.With("use_backend");
-        if (routes.Find(static route => route.Word(1).Contains("map", StringComparison.Ordinal)
-            && route.Word(1).Contains('%')) is { } computed)
-        {
-            throw new AmbiguousEditException($"{computed.Place} chooses the backend by a map, where a site may belong");
-        }
-
-        InsertRules(section, routes.FirstOrDefault(), _lines.Route);
+        InsertRules(section, new RouteOrder(draft, section).Next(), _lines.Route);
     }
 
     private static void RefuseHostRules(ConfigSection section)
     {
-        if (section.Lines.Find(line => TurnsAway(line) && HostCondition.Of(line, section).IsNegated) is { } rule)
+        var guards = section.Lines.Where(RouteOrder.TurnsAway);
+        if (guards.FirstOrDefault(line => HostCondition.Of(line, section).IsNegated) is { } rule)
         {
             throw new AmbiguousEditException($"{rule.Place} turns away the host names that it does not know");
         }
@@ -262,7 +246,8 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
                 + "in the way of a new one. --frontend NAME chooses another one");
         }
 
-        var special = binds.Find(static bind => !IsSimple(bind)) ?? section.Lines.Find(TurnsAway);
+        var special = binds.Find(static bind => !IsSimple(bind)) ?? section.Lines.Find(RouteOrder.TurnsAway)
+            ?? new RouteOrder(draft, section).Gates.FirstOrDefault();
         if (special is not null || binds.Count == 0)
         {
             throw new AmbiguousEditException(
