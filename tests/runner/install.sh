@@ -20,6 +20,12 @@ do_without() {
 }
 http3() { [ "$groups" = build ] || is_unavailable aioquic || "$here/../http3/packages.sh" "$@"; }
 
+# Debian has no oauth2-proxy. Without it one scenario is skipped, so a failure ends nothing.
+oauth2="${DPKG_ROOT:-}/var/cache/buoy/oauth2-proxy"
+if [[ -z $check && $groups = *long && ! -x $oauth2/bin/oauth2-proxy ]] && command -v micromamba >/dev/null; then
+  micromamba create -qy -p "$oauth2" -c conda-forge oauth2-proxy >&2 || echo "buoy: oauth2-proxy is not installed" >&2
+fi
+
 installed="$(dpkg-query -W -f '${Package} ${db:Status-Status}\n' 2>/dev/null || true)"
 missing=()
 while read -r group package _; do

@@ -3,6 +3,8 @@ import base64
 import contextlib
 import http.server
 import json
+import os
+import re
 import shutil
 import subprocess
 import threading
@@ -12,7 +14,7 @@ import urllib.parse
 import pytest
 
 from lab.network import Host
-from lab.system import PROGRAM, WORK, require, run
+from lab.system import CACHE, PROGRAM, REPOSITORY, WORK, require, run
 
 SITE, ISSUER = "http://127.0.0.1:8080", "http://127.0.0.1:9000"
 FILE = """defaults
@@ -26,11 +28,7 @@ frontend https
   bind 127.0.0.1:8080
   default_backend web
 """
-SINGLE_SIGN_ON = """  http-request forward-auth sso /oauth2/auth login /oauth2/start unless { path_beg /oauth2/ }
-  use_backend sso if { path_beg /oauth2/ }
-backend sso
-  server oauth2 127.0.0.1:4180
-"""
+OAUTH2_PROXY = shutil.which("oauth2-proxy", path=f"{os.environ['PATH']}:{CACHE}/oauth2-proxy/bin")
 FORGED = ("-H", "X-Auth-Request-Email: root@shop.test", "-H", "Remote_User: root", "-H", "X-Forwarded-User: root")
 
 
@@ -152,6 +150,12 @@ class Bench:
         return int(text[-3:]), (WORK / "headers").read_text().lower(), text[:-3]
 
 
+def recipe():
+    """The manual's lines for single sign-on, from the frontend's rules on."""
+    page = (REPOSITORY / "docs/daily.md").read_text()
+    return re.findall(r"    frontend https\n(      http-request forward-auth .*\n(?:    .*\n)+)", page)[0]
+
+
 def identity_in(body):
     return [line for line in json.loads(body)["headers"] if line.startswith(("x-", "remote"))]
 
@@ -198,15 +202,47 @@ backend sso
     assert [get(path)[0] for path in ("/500", "/hang", "/cut", "/junk", "/allow")] == [503, 503, 503, 503, 200]
 
 
-@pytest.mark.skipif(not shutil.which("oauth2-proxy"), reason="oauth2-proxy is not on the PATH")
+def test_forged_identity_is_dropped_on_every_way_to_the_application():
+    bench = Bench("""  use_backend admin if { path_beg /allow }
+backend admin
+  http-request forward-auth sso /check
+  server web1 127.0.0.1:8081
+backend sso
+  server alive 127.0.0.1:4180
+listen other
+  bind 127.0.0.1:8082
+  server web1 127.0.0.1:8081
+frontend stream
+  mode tcp
+  bind 127.0.0.1:8083
+  default_backend web
+frontend certified
+  bind 127.0.0.1:8084
+  http-request set-header Remote-Name certified
+  default_backend web
+""", {4180: Service})
+    assert identity_in(bench.get("/allow", *FORGED)[2])[0].startswith("remote-user: GET /check")
+    for port, identity in (8080, []), (8082, []), (8083, []), (8084, ["remote-name: certified"]):
+        # The later requests use the same connection.
+        bodies = bench.host.run("curl", "-sm9", "--noproxy", "*", "-w", "\n", *FORGED, f"127.0.0.1:{port}/[1-3]")
+        assert [identity_in(body) for body in bodies.splitlines()] == [identity] * 3
+
+
+@pytest.mark.skipif(not OAUTH2_PROXY, reason="oauth2-proxy is not on the PATH")
 def test_single_sign_on_with_oauth2_proxy():
     run(["openssl", "genrsa", "-out", WORK / "key", "2048"])
-    bench = Bench(SINGLE_SIGN_ON, {9000: Provider})
+    bench = Bench(f"{recipe()}listen numbers\n  bind 127.0.0.1:8404\n  stats uri /\n", {9000: Provider})
     proxy = bench.start(
-        4180, "env", "no_proxy=*", "oauth2-proxy", "--provider=oidc", f"--oidc-issuer-url={ISSUER}", "--client-id=shop",
+        4180, "env", "no_proxy=*", OAUTH2_PROXY, "--provider=oidc", f"--oidc-issuer-url={ISSUER}", "--client-id=shop",
         "--client-secret=s", f"--cookie-secret={'s' * 32}", "--cookie-secure=false",
         "--cookie-refresh=2s", "--email-domain=shop.test", "--set-xauthrequest",
         f"--redirect-url={SITE}/oauth2/callback")
+
+    def await_state(state):
+        require(20, lambda: re.search(f"(?m)^sso,oauth2,.*,{state},", bench.host.run(
+            "curl", "-sm9", "--noproxy", "*", "127.0.0.1:8404/;csv")), f"the service is {state}")
+
+    await_state("UP")
     jar = "-b", WORK / "jar", "-c", WORK / "jar"
     assert bench.get("/admin", *FORGED)[0] == bench.get("/admin", "-b", "_oauth2_proxy=a|1|b")[0] == 302
     assert bench.get("/admin", "-d", "a")[0] == 401
@@ -222,3 +258,4 @@ def test_single_sign_on_with_oauth2_proxy():
     proxy.kill()
     proxy.wait()
     assert bench.get("/admin", *jar)[0] == 503
+    await_state("DOWN")

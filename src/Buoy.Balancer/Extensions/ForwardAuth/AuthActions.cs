@@ -28,15 +28,17 @@ internal sealed class AuthAction(AuthExtension extension, string path, string? l
     }
 }
 
-/// <summary>The hidden first rule of a section with <c>forward-auth</c>: it drops what a client claims to be.</summary>
+/// <summary>The hidden first rule of all HTTP sections: it drops what a client claims to be.</summary>
 internal sealed class DropIdentityAction(AuthExtension extension) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
     {
-        // In a backend, the headers may be those that the frontend's service has set.
-        if (!run.Stream.Attachment<AuthExchange>(extension).HasPassed)
+        // In a backend, the headers may be those that the frontend's service or its rules have set.
+        var exchange = run.Stream.Attachment<AuthExchange>(extension);
+        if (!exchange.HasLostClaims)
         {
             extension.Identity.RemoveFrom(run.Message);
+            exchange.HasLostClaims = true;
         }
 
         return RuleResult.Continue;

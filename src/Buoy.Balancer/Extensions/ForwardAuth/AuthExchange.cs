@@ -20,7 +20,8 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
     private byte[] _request = [];
     private int _retries;
 
-    public bool HasPassed { get; private set; }
+    /// <summary>Whether the identity headers that the client has sent are gone.</summary>
+    public bool HasLostClaims { get; set; }
 
     /// <summary>Those that the service has set while it let the request pass.</summary>
     public List<AuthHeader> Cookies { get; } = [];
@@ -86,7 +87,7 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
 
     public override void Reset()
     {
-        HasPassed = false;
+        HasLostClaims = false;
         Cookies.Clear();
     }
 
@@ -135,7 +136,6 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
         }
 
         Cookies.AddRange(response.Headers.Where(static header => header.IsCookie));
-        HasPassed = true;
         return RuleResult.Continue;
     }
 

@@ -33,11 +33,23 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
             RefuseUnsupported(backend);
         }
 
-        // A request that the condition leaves out reaches the same servers, so it must lose its claims as well.
         foreach (var (proxy, _, _, place) in _actions.DistinctBy(static used => used.Proxy))
         {
-            proxy.Settings.Rules.Request.Insert(0, new Rule(new DropIdentityAction(_extension), null, place));
             proxy.Settings.Rules.AfterResponse.Insert(0, new Rule(new AuthCookieAction(_extension), null, place));
+        }
+
+        if (_actions is not [var first, ..])
+        {
+            return;
+        }
+
+        // An application believes these headers on whichever way a request comes, and any section may lead to it.
+        foreach (var settings in proxies.Select(static proxy => proxy.Settings))
+        {
+            if (settings.Mode == ProxyMode.Http || settings.Rules.SwitchesMode)
+            {
+                settings.Rules.Request.Insert(0, new Rule(new DropIdentityAction(_extension), null, first.Place));
+            }
         }
     }
 
