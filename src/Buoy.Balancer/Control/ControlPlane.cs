@@ -120,6 +120,11 @@ public sealed partial class ControlPlane : IDisposable
         _checker = new HealthChecker(_loop, state, (s, report, duration) =>
         {
             _operations.OnCheck(s, report.Status, report.Code, report.Info, duration, EventLoop.Now);
+            if (s.FreshChecks is not null)
+            {
+                _operations.PublishAwaitedChecks(s, EventLoop.Now);
+            }
+
             _cli!.Replica?.OnChecked(s, duration);
             Flush();
         }, (s, report, duration) =>

@@ -232,8 +232,20 @@ public sealed partial class ServerOperations(
             state.Servers.SetAddress(s.Config.Index, s.Address, s.Port);
         }
 
-        Volatile.Write(ref slot.Eligible, s.Health.Usable && (unix || s.Address is not null) ? 1 : 0);
+        bool isEligible = s.Health.Usable && (unix || s.Address is not null) && !s.AwaitsChecks(now);
+        Volatile.Write(ref slot.Eligible, isEligible ? 1 : 0);
         changed(s.Backend.Config.Index);
+    }
+
+    /// <summary>Tells the shards whether the server, and each that tracks it, waits for new checks.</summary>
+    public void PublishAwaitedChecks(ServerRuntime s, long now)
+    {
+        if (s.Health.Draining)
+        {
+            Publish(s, now);
+        }
+
+        s.Trackers.ForEach(tracker => PublishAwaitedChecks(tracker, now));
     }
 
     /// <summary>

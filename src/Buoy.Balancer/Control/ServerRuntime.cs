@@ -121,6 +121,9 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     public bool Counts =>
         Health.Usable && Health.State != OperationalState.Stopping && !Health.Draining && UserWeight > 0;
 
+    /// <summary>A server that drains may have been restarted, so its sticky clients too need new checks.</summary>
+    public bool AwaitsChecks(long now) => Health.Draining && Root.FreshChecks?.AreAwaited(now) == true;
+
     /// <summary>Weight in sixteenths after drain and slowstart.</summary>
     public int EffectiveWeight(long now)
     {

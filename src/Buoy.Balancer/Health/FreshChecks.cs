@@ -18,6 +18,7 @@ public sealed class FreshChecks(int rise, int fall)
     private readonly Queue<long> _began = [];
     private bool _havePassed;
     private long _wantedUntil;
+    private FreshVerdict _answer;
 
     /// <summary>The status of the last check. In maintenance the server's own is not updated.</summary>
     public CheckStatus Last { get; private set; } = CheckStatus.Initializing;
@@ -25,6 +26,9 @@ public sealed class FreshChecks(int rise, int fall)
     private int Needed => _havePassed ? rise : fall;
 
     public bool AreWanted(long now) => now < _wantedUntil;
+
+    /// <summary>Whether somebody waits for checks that the server has not passed yet.</summary>
+    public bool AreAwaited(long now) => AreWanted(now) && _answer != FreshVerdict.Passed;
 
     public void Note(CheckStatus status, long began)
     {
@@ -53,6 +57,12 @@ public sealed class FreshChecks(int rise, int fall)
     public FreshVerdict Ask(long since, long now)
     {
         _wantedUntil = now + WantedMs;
+        _answer = Since(since);
+        return _answer;
+    }
+
+    private FreshVerdict Since(long since)
+    {
         if (_began.Count < Needed || _began.Peek() < since)
         {
             return FreshVerdict.Pending;

@@ -7,7 +7,8 @@ namespace Buoy.Balancer.Control.Cli;
 /// <summary>
 /// The command <c>check server BACKEND/SERVER MS</c>. It replies what the checks that began in the last MS milliseconds
 /// say, and has the server checked for a while, also in maintenance. The time is a length, so the caller may have
-/// another clock, and may ask the next balancer after a reload or a failover.
+/// another clock, and may ask the next balancer after a reload or a failover. Until they have passed, a server that
+/// drains gets no sticky client either. Maintenance would do that too, but it may end the server's sessions.
 /// </summary>
 internal static class CliFreshChecks
 {
@@ -36,6 +37,8 @@ internal static class CliFreshChecks
             context.Plane.CheckNow(server);
         }
 
-        return new($"{checks.Ask(now - ms, now)} {checks.Last.Description()}\n");
+        var verdict = checks.Ask(now - ms, now);
+        context.Plane.Operations.PublishAwaitedChecks(server, now);
+        return new($"{verdict} {checks.Last.Description()}\n");
     }
 }
