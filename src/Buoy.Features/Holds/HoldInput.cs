@@ -31,14 +31,19 @@ internal static class HoldInput
     public static string SiteOf(string text)
     {
         string name = text.TrimEnd('.').ToLowerInvariant();
-        string[] labels = (name.StartsWith("*.", StringComparison.Ordinal) ? name[2..] : name).Split('.');
-        if (name.Length <= MaxNameLength && Array.TrueForAll(labels, IsLabel))
+        if (IsSite(name))
         {
             return name;
         }
 
         throw new FormatException(
             $"the site is '{Quoted(text)}', expected a host name in ASCII, such as shop.example.com or *.example.com");
+    }
+
+    public static bool IsSite(string name)
+    {
+        string[] labels = (name.StartsWith("*.", StringComparison.Ordinal) ? name[2..] : name).Split('.');
+        return name.Length <= MaxNameLength && Array.TrueForAll(labels, IsLabel);
     }
 
     /// <param name="place">What the text is, such as "the client".</param>

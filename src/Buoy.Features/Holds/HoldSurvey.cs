@@ -36,6 +36,9 @@ internal sealed class HoldSurvey(
     /// <summary>Networks follow the first, and a site's name follows the second.</summary>
     public const string Reach = "block-reach", Backends = "site-backends", Obeys = "obeys-holds";
 
+    /// <summary>The response has the hosts of the sampled HTTP requests.</summary>
+    public const string Hosts = "recent-hosts";
+
     private const int SampleMs = 2000, RecentSeconds = 600;
 
     /// <summary>Returns null if the request is not for this part. Called on the daemon's loop.</summary>
@@ -48,6 +51,9 @@ internal sealed class HoldSurvey(
                 return Task.FromResult($"{NodeRequests.Done}{obeys}");
             case [Backends, var site]:
                 return Task.FromResult(NodeRequests.Done + string.Join(' ', BackendsOf(site, [.. recent()])));
+            case [Hosts]:
+                return Threads.Run("pause", () => NodeRequests.Done + string.Join(' ', Sample(seconds: int.MaxValue)
+                    .Select(static request => request.Host.Split(':')[0]).Where(HoldInput.IsSite).Distinct()));
             case [Reach, .. var networks]:
                 ClientResult[] results = [.. recent()];
                 IPAddress[] nodes = [.. nodeAddresses(), IPAddress.Loopback, IPAddress.IPv6Loopback];
@@ -96,9 +102,9 @@ internal sealed class HoldSurvey(
             ShareOf(announced.Select(ClientNetwork.NumberOf)));
     }
 
-    private List<SampledRequest> Sample()
+    private List<SampledRequest> Sample(int seconds = RecentSeconds)
     {
-        long since = DateTimeOffset.UtcNow.ToUnixTimeSeconds() - RecentSeconds;
+        long since = DateTimeOffset.UtcNow.ToUnixTimeSeconds() - seconds;
         return
         [
             .. from socket in Directory.GetFiles(runDirectory, "balancer-*.sock")

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Features.Sites;
 using Buoy.Features.Traffic;
 using Buoy.Linux.Files;
 using Buoy.Metrics.Traffic;
@@ -16,7 +17,8 @@ internal static class PauseCommand
 {
     public static Command Pause()
     {
-        var name = SiteArgument(static task => CountedSites(task));
+        var name = SiteArgument(static task => Survey(task).Names);
+        var force = Force("also a name that the files, the probes and the recent requests do not have");
         var page = new Option<string>("--page")
         {
             Description = $"HTML in UTF-8, up to {SitePause.MaxPageBytes >> 10} KiB; it is read now", HelpName = "FILE",
@@ -30,8 +32,9 @@ internal static class PauseCommand
         command.Add(name);
         command.Add(page);
         command.Add(time);
+        command.Add(force);
         command.SetAction(p => Run("site pause", task =>
-            Pause(task, HoldInput.SiteOf(p.GetValue(name)!), p.GetValue(page), p.GetValue(time))));
+            Pause(task, NamesOf(p.GetValue(name)!), p.GetValue(page), p.GetValue(time), p.GetValue(force))));
         return command;
     }
 
@@ -40,53 +43,90 @@ internal static class PauseCommand
         var name = SiteArgument(static task => PausedIn(task).Select(static site => site.Name));
         var command = Describe("resume", "Ends a site's pause.", "site resume shop.example.com");
         command.Add(name);
-        command.SetAction(p => Run("site resume", task => Resume(task, HoldInput.SiteOf(p.GetValue(name)!))));
+        command.SetAction(p => Run("site resume", task => Resume(task, NamesOf(p.GetValue(name)!))));
         return command;
     }
 
-    private static Argument<string> SiteArgument(Func<DailyTask, IEnumerable<string>> names)
+    private static string[] NamesOf(string[] typed) => [.. typed.Select(HoldInput.SiteOf).Distinct()];
+
+    private static Argument<string[]> SiteArgument(Func<DailyTask, IEnumerable<string>> names)
     {
-        var name = new Argument<string>("name") { Description = "the host name that clients ask for" };
+        var name = new Argument<string[]>("name")
+        {
+            Description = "the host names that clients ask for", Arity = ArgumentArity.OneOrMore, HelpName = "name",
+        };
         name.CompletionSources.Add(_ => Offer(names));
         return name;
     }
 
     private static IReadOnlyList<PausedSite> PausedIn(DailyTask task) => task.Daemon.Membership().Holds?.Paused ?? [];
 
-    private static void Pause(DailyTask task, string name, string? file, string? time)
+    private static void Pause(DailyTask task, string[] names, string? file, string? time, bool isForced)
     {
         string seconds = time is null ? "" : $"{HoldInput.SecondsOf(time)}";
         string? page = file is null ? null : Convert.ToBase64String(ReadPage(file));
-        var ring = HoldTask.Begin(task);
-        WarnOfUnknown(task, name);
-        var backends = ring.Members.Where(static member => member.Present)
-            .Select(node => HoldTask.TryAsk(task, node, $"{HoldSurvey.Backends} {name}"));
-        task.Daemon.Call(
-            HoldCommand.Pause, page, ("name", name), ("seconds", seconds), ("backends", string.Join(' ', backends)));
-        task.HasBegun = true;
+        var members = HoldTask.Begin(task).Members.Where(static member => member.Present).ToList();
+        var known = Survey(task);
+        var unknown = names.Except(PausedIn(task).Select(static site => site.Name)).Where(n => !known.Has(n)).ToList();
+        if (unknown is [var first, ..] && known.Names.Count > 0 && !isForced)
+        {
+            throw Refusal($"{Unconfirmed(first)}; {known.Suggestion(first)}\nIf the name is right: --force");
+        }
+
+        foreach (string name in names)
+        {
+            var backends = members.Select(node => HoldTask.TryAsk(task, node, $"{HoldSurvey.Backends} {name}"));
+            task.Daemon.Call(HoldCommand.Pause, page,
+                ("name", name), ("seconds", seconds), ("backends", string.Join(' ', backends)));
+            task.HasBegun = true;
+        }
+
         HoldTask.AwaitAllNodes(task);
-        var until = PausedIn(task).FirstOrDefault(site => site.Name == name)?.Until;
-        Console.WriteLine(until is null && time is not null ? $"the pause of {name} has ended already"
-            : $"{name} is paused {HoldText.Until(until, DateTimeOffset.Now)}");
+        var paused = PausedIn(task);
+        foreach (string name in names)
+        {
+            var until = paused.FirstOrDefault(site => site.Name == name)?.Until;
+            Console.WriteLine(until is null && time is not null ? $"the pause of {name} has ended already"
+                : $"{name} is paused {HoldText.Until(until, DateTimeOffset.Now)}");
+        }
+
+        unknown.ForEach(static name => HoldTask.Warn($"{Unconfirmed(name)}, so see whether the site shows the page"));
+        var served = names.SelectMany(known.AliasesOf).Distinct().Where(n => !paused.Any(site => site.Covers(n)));
+        if (served.ToList() is [_, ..] aliases)
+        {
+            HoldTask.Warn($"clients are still served as {string.Join(", ", aliases)}. If that is the same site, "
+                + "repeat this command with all its names");
+        }
     }
 
-    private static void Resume(DailyTask task, string name)
+    private static string Unconfirmed(string name) => $"no route, certificate, probe or recent request has {name}";
+
+    private static void Resume(DailyTask task, string[] names)
     {
         var paused = HoldTask.Begin(task).Holds!.Paused;
-        if (paused.Any(site => site.Name == name))
+        var ended = names.Intersect(paused.Select(static site => site.Name)).ToList();
+        foreach (string name in ended)
         {
             task.Daemon.Call(HoldCommand.Resume, null, ("name", name));
             task.HasBegun = true;
+        }
+
+        if (task.HasBegun)
+        {
             HoldTask.AwaitAllNodes(task);
         }
 
-        var others = paused.Where(site => site.Name != name).ToList();
-        if (others.Find(site => site.Covers(name)) is { } wider)
+        var others = paused.Where(site => !names.Contains(site.Name)).ToList();
+        foreach (string name in names)
         {
-            throw Refusal($"{name} stays paused with {wider.Name}; to end that: buoy site resume '{wider.Name}'");
+            if (others.Find(site => site.Covers(name)) is { } wider)
+            {
+                throw Refusal($"{name} stays paused with {wider.Name}; to end that: buoy site resume '{wider.Name}'");
+            }
+
+            Console.WriteLine(ended.Contains(name) ? $"{name} is resumed" : $"{name} is not paused");
         }
 
-        Console.WriteLine(others.Count == paused.Count ? $"{name} is not paused" : $"{name} is resumed");
         others.ForEach(static site => Console.WriteLine($"{site.Name} is still paused"));
         task.Finish(settles: false);
     }
@@ -102,26 +142,34 @@ internal static class PauseCommand
         return page;
     }
 
-    /// <summary>Any haproxy.cfg may serve a name that it does not have, so a typo can only be warned of.</summary>
-    private static void WarnOfUnknown(DailyTask task, string name)
+    private static KnownSites Survey(DailyTask task)
     {
-        List<string> counted;
-        try
+        var known = new KnownSites();
+        var probes = task.ReadOverview().Probes.All.Where(static probe => !probe.OnlyConnects);
+        known.Add(probes.Select(static probe => new Uri(probe.Url).IdnHost));
+        foreach (var node in task.Daemon.Membership().Members.Where(static member => member.Present))
         {
-            counted = CountedSites(task);
-        }
-        catch (CibException)
-        {
-            // A history that cannot be read must not keep a site from its pause.
-            return;
+            Try(() => known.Add(HoldTask.TryAsk(task, node, HoldSurvey.Hosts)?.Split(' ') ?? []));
         }
 
-        var wanted = new PausedSite(name, null, []);
-        bool isCounted = counted.Exists(site => wanted.Covers(site) || (wanted with { Name = site }).Covers(name));
-        if (counted.Count > 0 && !isCounted)
+        foreach (string balancer in EditTask.Balancers(task))
         {
-            HoldTask.Warn($"no request for {name} was counted in the last day; the busiest sites are "
-                + string.Join(", ", counted.Take(3)));
+            Try(() => known.Add(EditTask.FilesOf(task, balancer).Files.Read()));
+        }
+
+        Try(() => known.Add(CountedSites(task)));
+        return known;
+    }
+
+    private static void Try(Action read)
+    {
+        try
+        {
+            read();
+        }
+        catch (Exception e) when (e is CibException or FormatException or IOException or UnauthorizedAccessException)
+        {
+            // A history that cannot be read, or a broken draft, only confirms no name.
         }
     }
 

@@ -95,6 +95,9 @@ internal sealed class EditTask : IDisposable
         return (balancer.Id, new(ServiceModel.FilesOf(balancer), options));
     }
 
+    public static IEnumerable<string> Balancers(DailyTask task) => task.ReadOverview().Model.Resources.Primitives
+        .Where(EarlyTakeoverRules.IsBuiltInBalancer).Select(static balancer => balancer.Id);
+
     /// <summary>Refuses an edit that would not load. Returns false after a dry run, which it prints.</summary>
     /// <param name="newFiles">The files that the edited lines name.</param>
     public bool Prepare(params FileEdit[] newFiles)

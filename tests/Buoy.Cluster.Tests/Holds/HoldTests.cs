@@ -69,6 +69,25 @@ public sealed class HoldTests
         Assert.Equal(own, string.Join(' ', HoldSurvey.BackendsOf("a.test", [.. results])));
     }
 
+    [Fact]
+    public void Name_IsKnownByARouteOrARequest_AndHasTheAliasesOfItsSite()
+    {
+        using var file = new Sites.EditedFile(Sites.EditedFile.Style("named-acls"));
+        file.Add(Sites.EditedFile.Site("acme", "shop.test.example", "shop.test.other"));
+        var known = new KnownSites();
+        known.Add(file.Read());
+        known.Add(["Example.com:80", "www.example.com.", "192.0.2.1", "[2001:db8::1]", "*.example.net"]);
+        string[] right = ["wiki.example.org", "*.example.org", "example.com", "*.example.net"];
+        string[] wrong = ["wiky.example.org", "192.0.2.1", "any.example.net", "*.example.info"];
+        Assert.Equal(right, right.Concat(wrong).Where(known.Has));
+        Assert.Contains("wiki.example.org", known.Suggestion("wiky.example.org"));
+        Assert.Equal(["docs.example.org"], known.AliasesOf("wiki.example.org"));
+        Assert.Equal(["shop.test.other"], known.AliasesOf("shop.test.example"));
+        Assert.Equal(["www.example.com"], known.AliasesOf("example.com"));
+        Assert.Equal(["example.com"], known.AliasesOf("*.example.com"));
+        Assert.Empty(known.AliasesOf("blog.example.org"));
+    }
+
     private static ClientResult Served(string site, string backend, uint client, int count) =>
         new(new(site, backend, "", RequestOutcome.Served, 0), client, 0, 0, count);
 }

@@ -128,7 +128,7 @@ def test_holds_outlast_a_commit_a_failover_and_a_restart_and_end_by_their_time()
     shop.await_shoppers(60)
     paused, blocked = Knocker(shop, OTHER, OLD), Knocker(shop, BANNED, HOST)
     second.write("/root/page.html", "<p>Back at six")
-    second.shell(f"buoy site pause {OLD} --page /root/page.html --for {SECONDS}s")
+    second.shell(f"buoy site pause {OLD} --page /root/page.html --for {SECONDS}s --force")
     second.file("/root/page.html").unlink()
     first.shell(f"buoy block 10.8.5.0/24 --for {SECONDS}s")
     began = time.time()
@@ -202,6 +202,30 @@ def test_pause_raises_no_alarm_and_judges_no_commit():
     shop.await_shoppers(40)
     shop.await_ok()
     assert "is not paused" in first.shell(f"buoy site resume {HOST}")
+
+
+def test_pause_names_what_it_would_miss():
+    site = Site()
+    node = site.nodes[1]
+    assert "WARNING: no route, certificate, probe or recent request has" in node.shell(f"buoy site pause {OLD}")
+    node.shell(f"buoy site resume {OLD}")
+    assert {get(site, CLIENT, host)[0] for host in ("shop.test", HOST)} == {200}
+
+    status, said = node.attempt("buoy site pause shop.test ww.shop.test")
+    assert status == 1 and f"did you mean {HOST}" in said and get(site, CLIENT, "shop.test")[0] == 200, said
+    assert f"still served as {HOST}" in node.shell("buoy site pause shop.test")
+    assert "WARNING" not in node.shell(f"buoy site pause shop.test {HOST}")
+    assert "WARNING" in node.shell("buoy site pause rare.test --force")
+    names = "shop.test", HOST, "rare.test"
+    assert {get(site, CLIENT, host)[0] for host in names} == {503}
+
+    node.enable("console", "exec buoy console")
+    node.shell("buoy block 203.0.113.0/24 --for 1h")
+    page = require(20, lambda: node.run("curl", "-sm5", "--noproxy", "*", "127.0.0.1:9665/", check=False), "a console")
+    listed = page.partition('<section id="holds">')[2].partition("</section>")[0]
+    assert all(name in listed for name in (*names, "203.0.113.0/24")), page
+    node.shell(f"buoy site resume {' '.join(names)}")
+    assert {get(site, CLIENT, host)[0] for host in names} == {200}
 
 
 def test_block_closes_and_refuses_every_kind_of_connection():
