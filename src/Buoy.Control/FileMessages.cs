@@ -164,6 +164,9 @@ public sealed record SharingReport(
     /// <summary>The states of the servers that <c>buoy server</c> keeps out of service.</summary>
     public IReadOnlyDictionary<string, string>? HeldServers { get; init; }
 
+    /// <summary>The stamp of each of those states. It changes when the state is set anew.</summary>
+    public IReadOnlyDictionary<string, long>? HeldStamps { get; init; }
+
     /// <summary>One for each resource.</summary>
     public IReadOnlyList<RevisionReport>? Revisions { get; init; }
 }

@@ -14,7 +14,8 @@ from .system import WORK, require
 
 WWW, SHOP = "www.example.com", "shop.example.com"
 CONTROL, PORTS = 8000, range(8081, 8086)
-START_SECONDS = 3
+# A page takes longer than the time between two clients, so a server that gets them all is never idle.
+START_SECONDS, PAGE_SECONDS = 3, 0.15
 CONFIG = f"""global
 \tstats socket {RUNTIME_API} level admin
 defaults
@@ -89,7 +90,7 @@ async def applications() -> None:
                 servers[restarted].close()
                 statuses[restarted] = status
                 running.create_task(listen(restarted, START_SECONDS))
-            await asyncio.sleep(0.05 if target == "/page" else 0)
+            await asyncio.sleep({"/page": PAGE_SECONDS, "/endless": 600}.get(target, 0))
             status = statuses[port] if target == "/page" else 200
             writer.write(f"HTTP/1.1 {status} X\r\nconnection: close\r\ncontent-length: 4\r\n\r\n{port}".encode())
 

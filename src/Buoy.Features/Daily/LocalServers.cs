@@ -47,6 +47,9 @@ internal sealed record ListedServer(string Name, string Address, string State, i
 
     internal ServerCounts Counts { get; init; }
 
+    /// <summary>The requests that the balancers of all nodes have sent it.</summary>
+    internal long Arrivals { get; init; }
+
     /// <summary>Whether it is in maintenance or drains.</summary>
     internal bool IsOut => State.Split(' ')[0] is "MAINT" or "DRAIN";
 

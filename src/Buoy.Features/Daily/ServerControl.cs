@@ -18,13 +18,32 @@ internal sealed class ServerControl(DailyTask task, TimeSpan patience = default)
     public IReadOnlyDictionary<string, string> Held() =>
         Ask(static daemon => daemon.Membership().Sharing?.HeldServers ?? new Dictionary<string, string>());
 
+    /// <inheritdoc cref="SharingReport.HeldStamps"/>
+    public IReadOnlyDictionary<string, long> HeldStamps() =>
+        Ask(static daemon => daemon.Membership().Sharing?.HeldStamps ?? new Dictionary<string, long>());
+
+    /// <summary>An earlier release reports no weights, backups or counts, and any node may become active.</summary>
+    public void RequireUpgradedNodes()
+    {
+        var outdated = Ask(static daemon => daemon.Membership().Members.FirstOrDefault(
+            node => node.Present && !NodeRequests.Knows(daemon, node, $"{NodeRequests.CheckServers} / 0")));
+        if (outdated is not null)
+        {
+            throw Outdated(outdated.Name);
+        }
+    }
+
+    public static CibException Outdated(string node) =>
+        Refusal($"{node} runs an earlier release, which tells too little about its servers; finish the upgrade first");
+
     /// <summary>
     /// Lists the servers with the state that an active node sees, and with the connections of all nodes added up.
     /// </summary>
     public List<ListedServer> List(params string[] names) => Ask(daemon => List(daemon, names));
 
     /// <summary>Sets the state, and waits as the order asks. Returns the lines that lead to the servers.</summary>
-    public List<ListedServer> Set(ServerStateRequest order, ServerPlan plan)
+    /// <param name="guard">It is called after any wait for checks, and prevents the change by throwing.</param>
+    public List<ListedServer> Set(ServerStateRequest order, ServerPlan plan, Action? guard = null)
     {
         var (lines, changed, warnings) = plan;
         warnings.ForEach(Warn);
@@ -34,6 +53,7 @@ internal sealed class ServerControl(DailyTask task, TimeSpan patience = default)
             AwaitFreshChecks(order, plan);
         }
 
+        guard?.Invoke();
         string[] slots = [.. lines.Where(static s => s.IsDnsSlot).Select(static s => s.Name)];
         string[] lasting = order.IsReady ? changed : [.. changed.Except(slots)];
         _ = Ask(daemon => SetEverywhere(daemon, changed, lasting, order.State));
@@ -95,7 +115,8 @@ internal sealed class ServerControl(DailyTask task, TimeSpan patience = default)
         catch (CibException e) when (order.Waits && e.Status == ControlStatus.Timeout)
         {
             throw new CibException(e.Status, $"{e.Message}\nSome clients, such as a kubelet, never close their "
-                + "connection. If yours connect again by themselves, stop the server now");
+                + "connection. If yours connect again by themselves, stop the server now"
+                + (order.State == "drain" ? ". buoy server maint sends the clients that stick to it elsewhere" : ""));
         }
     }
 
@@ -153,7 +174,11 @@ internal sealed class ServerControl(DailyTask task, TimeSpan patience = default)
                from line in list.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
                let server = ListedServer.Read(line) with { Node = list.Name }
                group server by server.Name into same
-               select same.First() with { Connections = same.Sum(static s => s.Connections) },
+               select same.First() with
+               {
+                   Connections = same.Sum(static s => s.Connections),
+                   Arrivals = same.Sum(static s => s.Counts.Requests),
+               },
         ];
     }
 

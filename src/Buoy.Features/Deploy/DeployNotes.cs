@@ -4,30 +4,42 @@ using Buoy.Features.Daily;
 namespace Buoy.Features.Deploy;
 
 /// <summary>
-/// Remembers on this node which servers a deployment has taken out, so that the next one can tell them from those
-/// that an operator wants to stay out. The open file also keeps a second deployment of the backend away.
+/// Remembers on this node which lines a deployment has taken out, so that the next one can tell them from those that
+/// an operator wants to stay out. A note has the stamp of that state, so it is void once anybody sets another one. The
+/// open file also keeps a second deployment of the backend away.
 /// </summary>
 internal sealed class DeployNotes : IDisposable
 {
     private readonly FileStream _file;
-    private readonly HashSet<string> _servers;
+    private readonly Dictionary<string, long> _stamps = [];
 
     public DeployNotes(string backend)
     {
         _file = DailyTask.Lock(Path.Combine(ControlPaths.RunDirectory, $"deploy-{backend}.note"),
             $"another deployment of {backend} is under way on this node");
         using var reader = new StreamReader(_file, leaveOpen: true);
-        _servers = [.. reader.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries)];
+        while (reader.ReadLine()?.Split(' ') is [var line, var text] && long.TryParse(text, out long stamp))
+        {
+            _stamps[line] = stamp;
+        }
     }
 
-    public IReadOnlyCollection<string> LeftOut => _servers;
+    /// <summary>Returns the lines that are out because a deployment has left them so.</summary>
+    /// <param name="held">The stamps of all lines that are out now.</param>
+    public List<string> LeftOut(IReadOnlyDictionary<string, long> held) =>
+        [.. held.Intersect(_stamps).Select(static line => line.Key)];
 
-    public void Set(string server, bool isOut)
+    /// <inheritdoc cref="LeftOut" path="/param"/>
+    public void Note(IEnumerable<string> lines, IReadOnlyDictionary<string, long> held)
     {
-        _ = isOut ? _servers.Add(server) : _servers.Remove(server);
+        foreach (string line in lines.Where(held.ContainsKey))
+        {
+            _stamps[line] = held[line];
+        }
+
         _file.SetLength(0);
         using var writer = new StreamWriter(_file, leaveOpen: true);
-        writer.Write(string.Join('\n', _servers));
+        writer.Write(string.Concat(held.Intersect(_stamps).Select(static line => $"{line.Key} {line.Value}\n")));
     }
 
     public void Dispose() => _file.Dispose();

@@ -18,7 +18,7 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
     private const int LookMs = 250;
 
     private readonly ServerControl _servers = new(task, patience: TimeSpan.FromMinutes(1));
-    private readonly List<string> _done = [];
+    private readonly List<string> _done = [], _skipped = [];
 
     /// <summary>The server that is out. A signal's thread reads it.</summary>
     private volatile string? _out;
@@ -27,7 +27,9 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
     public void Run(string[] names, bool isDryRun)
     {
         var all = _servers.List();
-        string[] held = [.. _servers.Held().Keys];
+        _servers.RequireUpgradedNodes();
+        var stamps = _servers.HeldStamps();
+        string[] held = [.. stamps.Keys];
 
         // This refuses an unknown name before it becomes part of a file's name.
         _ = DeployPlan.Of(names, all, held, []);
@@ -37,7 +39,7 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
         }
 
         using var notes = new DeployNotes(backend);
-        var plan = DeployPlan.Of(names, all, held, notes.LeftOut);
+        var plan = DeployPlan.Of(names, all, held, notes.LeftOut(stamps));
         plan.Skipped.ForEach(static s => ServerControl.Warn($"{s.Name} is skipped, because {s.Why}. To deploy it "
             + "and bring it into service, name it in place of its backend"));
         RefuseAtOnce(plan, all);
@@ -54,6 +56,13 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
         {
             foreach (var (index, server) in plan.Order.Index())
             {
+                if (WasTakenOutSince(stamps, server.Name))
+                {
+                    ServerControl.Warn($"{server.Name} is skipped, because it was taken out meanwhile");
+                    _skipped.Add(server.Name);
+                    continue;
+                }
+
                 Deploy(server, $"[{index + 1}/{plan.Order.Count}] {server.Name}", notes);
             }
         }
@@ -62,7 +71,8 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
             throw new CibException(e.Status, $"{e.Message}\n{WayOn(plan)}");
         }
 
-        string skipped = plan.Skipped.Count > 0 ? $", and {plan.Skipped.Count} skipped" : "";
+        int left = plan.Skipped.Count + _skipped.Count;
+        string skipped = left > 0 ? $", and {left} skipped" : "";
         Console.WriteLine($"{backend}: {_done.Count} deployed{skipped}");
         task.Finish(settles: false);
     }
@@ -90,27 +100,28 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
 
     private static string Describe(ServerCounts counts) => $"{counts.Failed} of {counts.Requests}";
 
+    private bool WasTakenOutSince(IReadOnlyDictionary<string, long> earlier, string server) =>
+        _servers.HeldStamps().TryGetValue(server, out long stamp) && stamp != earlier.GetValueOrDefault(server);
+
     private void Deploy(ListedServer server, string label, DeployNotes notes)
     {
         var watch = new ReleaseWatch(server.Name);
+        _servers.RequireUpgradedNodes();
         var all = _servers.List();
         RequireOthers(server.Name, all);
         string[] siblings = [.. all.Where(s => s.Backend == server.Backend).Select(static s => s.Name)];
         watch.Look(_servers.List(siblings), isBack: false);
 
-        // Another backend's line for this machine may have been taken out on its own, and must stay out.
-        var held = _servers.Held();
-        string[] keptOut = held.ContainsKey(server.Name) ? [] : [.. held.Keys];
-        notes.Set(server.Name, isOut: true);
-        _out = server.Name;
-        if (all.Exists(s => s.Name == server.Name && s.State != "MAINT"))
-        {
-            Console.WriteLine($"{label}: draining");
-            _servers.Set(new([server.Name], "drain", Waits: true, IsForced: true, Seconds: limits.Drain));
-        }
+        // Another backend's line for this machine may have been taken out on its own, and must stay out. A server that
+        // an operator has taken out and names now comes back with its other lines, as by buoy server ready.
+        var held = _servers.HeldStamps();
+        string[] foreign = [.. held.Keys.Except(notes.LeftOut(held))];
+        string[] keptOut = foreign.Contains(server.Name) ? [] : foreign;
+        void Note(string[] lines) => notes.Note(lines.Except(keptOut), _servers.HeldStamps());
+        Console.WriteLine($"{label}: draining");
+        TakeOut(server.Name, all, Note);
 
-        // Clients that stick to a server still come while it drains.
-        TakeOut(server.Name, waits: true);
+        held = _servers.HeldStamps();
         Console.WriteLine($"{label}: running the command");
         RunScript(server);
 
@@ -118,34 +129,80 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
         watch.Look(_servers.List(siblings), isBack: false);
         var ready = new ServerStateRequest([server.Name], "ready", Seconds: limits.Checks);
         var way = ServerPlan.Of(ready, _servers.List(), _servers.Held());
-        _servers.Set(ready, way with { Changed = [.. way.Changed.Except(keptOut)] });
+        way = way with { Changed = [.. way.Changed.Except(keptOut)] };
+        _servers.Set(ready, way, guard: () => RequireUnclaimed(way.Changed, held));
         _out = null;
         Console.WriteLine($"{label}: back, watching its clients for {limits.Watch} s");
         if (Watch(watch, server.Name, siblings) is { } harm)
         {
-            throw Refusal($"{harm}{TakeOutAgain(server.Name)}");
+            throw Refusal($"{harm}{TakeOutAgain(server.Name, Note)}");
         }
 
-        notes.Set(server.Name, isOut: false);
         _done.Add(server.Name);
         Console.WriteLine(watch.Own.Requests == 0
             ? $"{label}: done; it had no client, so only its checks speak for it"
             : $"{label}: done; {Describe(watch.Own)} requests failed, and {Describe(watch.Others)} on the others");
     }
 
-    private void TakeOut(string server, bool waits) =>
-        _servers.Set(new([server], "maint", Waits: waits, IsForced: true, Seconds: limits.Drain));
+    /// <param name="all">The lines as they are before.</param>
+    private void TakeOut(string server, List<ListedServer> all, Action<string[]> note)
+    {
+        var spare = new SpareServers(_servers, server, all);
+        var noted = _servers.HeldStamps();
+        void Guard()
+        {
+            RequireUnclaimed([server], noted);
+            spare.Require();
+        }
+
+        void OnSet(string[] lines)
+        {
+            note(lines);
+            noted = _servers.HeldStamps();
+        }
+
+        _out = server;
+        try
+        {
+            new ServerDrain(_servers, server, isExact: false, limits.Drain) { OnSet = OnSet, Guard = Guard }.Run();
+            spare.RequireSteady(limits.Checks);
+        }
+        catch (CibException) when (spare.HasBroughtBack)
+        {
+            _out = null;
+            throw;
+        }
+    }
+
+    /// <summary>An operator who takes out the server of a running deployment wants it to stay out.</summary>
+    private void RequireUnclaimed(string[] lines, IReadOnlyDictionary<string, long> noted)
+    {
+        if (Array.Find(lines, line => WasTakenOutSince(noted, line)) is { } claimed)
+        {
+            _out = null;
+            throw Refusal($"somebody has taken {claimed} out meanwhile, so it stays out until buoy server ready");
+        }
+    }
 
     /// <summary>Returns what is to be added to the message.</summary>
-    private string TakeOutAgain(string server)
+    private string TakeOutAgain(string server, Action<string[]> note)
     {
         if (DeployPlan.BackendThatNeeds(server, _servers.List()) is { } backend)
         {
             return $"\nIt stays in service, because {backend} has no other server now";
         }
 
+        var held = _servers.Held();
+        if (held.ContainsKey(server))
+        {
+            return "\nSomebody has taken it out, so it stays out until buoy server ready";
+        }
+
         _out = server;
-        TakeOut(server, waits: false);
+        var order = new ServerStateRequest([server], "maint", IsForced: true);
+        var plan = ServerPlan.Of(order, _servers.List(), held);
+        _servers.Set(order, plan);
+        note([.. plan.Changed.Except(held.Keys)]);
         return "";
     }
 
@@ -203,7 +260,7 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
     private string WayOn(DeployPlan plan)
     {
         string[] done = [.. _done];
-        var untouched = plan.Order.Select(static s => s.Name).Except(done).Skip(1);
+        var untouched = plan.Order.Select(static s => s.Name).Except([.. done, .. _skipped]).Skip(1);
         string progress = $"Deployed: {string.Join(", ", done.DefaultIfEmpty("none"))}. "
             + $"Not begun: {string.Join(", ", untouched.DefaultIfEmpty("none"))}.";
         if (_out is not { } server)

@@ -124,6 +124,7 @@ internal static class ServerEditCommands
     private static void Commit(EditTask edit, ServerEdits edits, string server)
     {
         var servers = new ServerControl(edit.Task);
+        servers.RequireUpgradedNodes();
         if (edits.Changed().Intersect(servers.Held().Keys).FirstOrDefault() is { } held)
         {
             throw Refusal($"{held} is taken out, and the new weight in its line would bring it back. Make it ready or "
@@ -177,8 +178,8 @@ internal static class ServerEditCommands
 
         edits.Remove(name);
         var servers = new ServerControl(edit.Task);
-        var all = servers.List();
-        var alone = all.FindAll(s => s.Backend == backend);
+        servers.RequireUpgradedNodes();
+        var alone = servers.List().FindAll(s => s.Backend == backend);
         if (!edit.IsForced && Deploy.DeployPlan.BackendThatNeeds(server, alone) is not null)
         {
             throw Refusal($"the backend {backend} would have no server for new clients. If you want that: --force");
@@ -189,15 +190,24 @@ internal static class ServerEditCommands
             return;
         }
 
+        var spare = new Deploy.SpareServers(servers, server, alone);
         try
         {
-            // A drain would end the maintenance, and bring back the clients that stick to the server.
-            string state = alone.Exists(s => s.Name == server && s.State == "MAINT") ? "maint" : "drain";
             Console.WriteLine($"{server}: draining");
-            servers.Set(new([server], state, IsExact: true, Waits: !edit.IsForced, IsForced: true, seconds));
+            if (edit.IsForced)
+            {
+                // A drain would end the maintenance, and bring back the clients that stick to the server.
+                string state = alone.Exists(s => s.Name == server && s.State == "MAINT") ? "maint" : "drain";
+                servers.Set(new([server], state, IsExact: true, IsForced: true));
+            }
+            else
+            {
+                new ServerDrain(servers, server, isExact: true, seconds) { Guard = spare.Require }.Run();
+            }
+
             edit.Commit([]);
         }
-        catch (CibException e) when (edit.Task.HasBegun)
+        catch (CibException e) when (edit.Task.HasBegun && !spare.HasBroughtBack)
         {
             throw new CibException(e.Status, $"{e.Message}\n{server} stays out. Repeat this command, with --force to "
                 + $"wait for nothing, or bring it back: buoy server ready {server}");

@@ -45,6 +45,14 @@ public sealed class DeployTests
     }
 
     [Fact]
+    public void Lines_OfAnEarlierRelease_AreRefused()
+    {
+        List<ListedServer> all = [Server(1), ListedServer.Read("web/sorry\t10.0.0.9:80\tUP\t0\tL4OK\t\tFalse")];
+        var refusal = Assert.Throws<CibException>(() => DeployPlan.Of(["web"], all, [], []));
+        Assert.Contains("finish the upgrade first", refusal.Message);
+    }
+
+    [Fact]
     public void LastServer_IsNeeded_AlsoBesideABackupOrByAnotherBackend()
     {
         static string? Beside(params ListedServer[] others) =>
@@ -105,7 +113,10 @@ public sealed class DeployTests
         var failed = Enum.GetValues<CheckStatus>().First(static s => s.Result() == CheckResult.Failed);
         (CheckStatus, long)[] results = [(passed, 1), (passed, 999), (passed, 1000), (failed, 2000), (passed, 3000)];
         Assert.All(results, result => Assert.Equal(FreshVerdict.Pending, After(result.Item1, result.Item2)));
+        Assert.True(checks.AreAwaited(now: 3000));
+        Assert.False(checks.AreAwaited(now: 9000));
         Assert.Equal(FreshVerdict.Passed, After(passed, 4000));
+        Assert.False(checks.AreAwaited(now: 4000));
     }
 
     [Theory]

@@ -2,14 +2,21 @@
 import json
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
-from lab.daily import ADDRESS, CLIENT
+import pytest
+
+from lab.daily import ADDRESS, CLIENT, Site
 from lab.month import CONFIG, CONTROL, SHOP, WWW, Month
-from lab.stack import HAPROXY_CFG
-from lab.system import REPOSITORY, require
+from lab.releases import from_each
+from lab.stack import HAPROXY_CFG, RELEASES, Stack, installed, release
+from lab.system import PROGRAM, REPOSITORY, require
 
 DEPLOY = "buoy deploy web --each './deploy.sh {address}'"
 SHOP_SERVERS = f"--server {CLIENT}:8083 {CLIENT}:8084"
+# Each client has the cookie of the first server.
+STICKY = CONFIG.replace("\tdefault_backend", "\thttp-request set-header Cookie to=a\n\tdefault_backend").replace(
+    ":8081 check\n", ":8081 check cookie a\n\tcookie to insert\n")
 CERTIFICATE = ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={0} "
                "-addext subjectAltName=DNS:{0} -out {1} -keyout {2} 2>/dev/null")
 
@@ -188,6 +195,66 @@ def test_deploy_outlasts_an_interrupt_and_a_failover():
     assert set(states(second).values()) == {"UP"} and set(month.await_responses(20)) == {8081, 8082}
     # A client that the power cut hits gets no response at all.
     assert {status for status, _ in month.failures()} <= {0}
+
+
+def test_sticky_clients_leave_a_server_and_wait_for_its_checks():
+    month = Month(STICKY)
+    _, second = month.nodes
+    month.start_clients()
+    second.shell("buoy server drain web/web1")
+    assert set(month.await_responses(10)) == {8081}
+    began = time.time()
+    second.shell("buoy server ready web/web1")
+    assert (200, 8082) in month.responses(began) and set(month.await_responses(10)) == {8081}
+
+    assert "now go to other servers" in second.shell("buoy deploy web/web1 --each true --watch 1 --drain 6")
+    assert "now go to other servers" in second.shell("buoy server remove web/web1 --timeout 6")
+    assert month.failures() == []
+
+
+def test_deploy_gives_back_a_server_that_has_become_the_last():
+    month = Month()
+    _, second = month.nodes
+    with month.client.socket(ADDRESS) as upload:
+        second.shell("buoy server maint web/web2")
+        upload.connect((ADDRESS, 80))
+        upload.sendall(b"GET /endless HTTP/1.1\r\nhost: a\r\n\r\n")
+        second.shell("buoy server ready web/web2")
+        with ThreadPoolExecutor() as pool:
+            deployment = pool.submit(refused, second, DEPLOY, status=2)
+            require(30, lambda: states(second)["web/web1"] == "DRAIN", "the first server drains")
+            month.client.rules("input", "tcp dport 8082 reject with tcp reset")
+            said = deployment.result()
+    assert "web/web1 is back in service, unchanged" in said and "stays out" not in said
+    assert get(month, f"http://{WWW}/") == "8081" and not second.file("/root/deployed").exists()
+
+
+def test_deploy_brings_back_no_server_that_an_operator_took_out():
+    month = Month(CONFIG + f"\tserver web3 {CLIENT}:8083 check\n\tserver web4 {CLIENT}:8084 check\n")
+    first, second = month.nodes
+    assert "web/web1 stays out" in refused(second, "buoy deploy web --each false", status=2)
+    first.shell("buoy server ready web/web1; buoy server maint web/web1")
+    said = second.shell("buoy deploy web --watch 0 --each 'echo {server} >>deployed; buoy server maint web/web1 "
+                        "$(test {server} = web2 && echo web/web3)'")
+    assert "web/web1 is skipped" in said and "web/web3 is skipped" in said and "2 deployed, and 2 skipped" in said
+    assert second.shell("cat deployed").split() == ["web2", "web4"]
+    said = refused(second, "buoy deploy web --each 'buoy server maint web/{server}'", status=2)
+    assert "somebody has taken web/web2 out" in said
+    assert list(states(second).values()) == ["MAINT", "MAINT", "MAINT", "UP"]
+
+
+@pytest.mark.parametrize("revision", from_each(RELEASES))
+def test_deploy_waits_for_the_upgrade(revision):
+    programs = [PROGRAM, release(revision)]
+
+    class HalfUpgraded(Stack):
+        def layers(self):
+            return [installed(programs.pop(0))]
+
+    first, _ = Site(HalfUpgraded(), CONFIG[CONFIG.index("backend web\n"):]).nodes
+    for command in "buoy deploy web --each 'touch deployed'", "buoy server remove web/web1":
+        said = refused(first, command)
+        assert "lb2 runs an earlier release" in said and "finish the upgrade first" in said
 
 
 def test_rules_are_tested_without_private_keys():

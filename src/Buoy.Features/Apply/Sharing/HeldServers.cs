@@ -27,6 +27,9 @@ internal sealed class HeldServers
     public Dictionary<string, string> States =>
         ServerStateOverride.OutIn(_services.Hub).ToDictionary(static s => s.Name, static s => s.State);
 
+    public Dictionary<string, long> Stamps =>
+        ServerStateOverride.OutIn(_services.Hub).ToDictionary(static s => s.Name, static s => s.Stamp);
+
     /// <summary>Calls back when the other nodes have it.</summary>
     public void Hold(string[] servers, string state, Action done)
     {

@@ -274,6 +274,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
             [.. compared.SelectMany(c => Problems(c.Name))])
         {
             HeldServers = _held.States,
+            HeldStamps = _held.Stamps,
             Revisions = compared.ConvertAll(c => HostOf(c.Name).Report),
         };
     }
