@@ -53,7 +53,6 @@ nav:
       - docs/http3.md
       - docs/udp.md
       - docs/reference/extensions.md
-      - docs/reference/holds-draft.md
   - Reference:
       - docs/reference/commands.md
       - docs/reference/settings.md
