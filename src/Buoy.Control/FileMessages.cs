@@ -56,6 +56,9 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
     /// </summary>
     public IReadOnlyList<string>? ExpectedAddresses { get; init; }
 
+    /// <inheritdoc cref="ApplyRequest.RetiredNames"/>
+    public IReadOnlyList<string>? RetiredNames { get; init; }
+
     /// <summary>Whether no commit will follow. Staging then touches none of the balancer's directories.</summary>
     public bool IsDryRun { get; init; }
 
@@ -160,6 +163,9 @@ public sealed record SharingReport(
 {
     /// <summary>The states of the servers that <c>buoy server</c> keeps out of service.</summary>
     public IReadOnlyDictionary<string, string>? HeldServers { get; init; }
+
+    /// <summary>The stamp of each of those states. It changes when the state is set anew.</summary>
+    public IReadOnlyDictionary<string, long>? HeldStamps { get; init; }
 
     /// <summary>One for each resource.</summary>
     public IReadOnlyList<RevisionReport>? Revisions { get; init; }

@@ -85,6 +85,9 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// </summary>
     public bool WasChecked { get; set; }
 
+    /// <summary>Null until <c>check server</c> asks about it.</summary>
+    public FreshChecks? FreshChecks { get; set; }
+
     /// <summary>The last check's outcome.</summary>
     public CheckStatus CheckStatus { get; set; } = CheckStatus.Initializing;
 
@@ -117,6 +120,9 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// </summary>
     public bool Counts =>
         Health.Usable && Health.State != OperationalState.Stopping && !Health.Draining && UserWeight > 0;
+
+    /// <summary>A server that drains may have been restarted, so its sticky clients too need new checks.</summary>
+    public bool AwaitsChecks(long now) => Health.Draining && Root.FreshChecks?.AreAwaited(now) == true;
 
     /// <summary>Weight in sixteenths after drain and slowstart.</summary>
     public int EffectiveWeight(long now)

@@ -15,6 +15,7 @@ namespace Buoy.Features.Relay;
 internal static class NodeRequests
 {
     public const string Servers = "servers", SetState = "set-state", Disable = "disable", Describe = "describe";
+    public const string CheckServers = "check-servers";
     private const string Leave = "leave";
 
     /// <summary>The prefix of a successful response. Any other response is the message of an exception.</summary>
@@ -31,6 +32,10 @@ internal static class NodeRequests
         throw DailyTask.Refusal($"{node.Name}: {response}");
     }
 
+    /// <summary>The daemon of an earlier release responds with an error to a request that it does not know.</summary>
+    public static bool Knows(ControlConnection daemon, MemberReport node, string request) => daemon
+        .Call(ControlCommand.Probe, request, ("node", $"{node.NodeId}")).StartsWith(Done, StringComparison.Ordinal);
+
     /// <summary>
     /// Asks a node's daemon to stop. It waits for no response, because the daemon may exit before sending one.
     /// </summary>
@@ -42,6 +47,8 @@ internal static class NodeRequests
     {
         [Servers, var names] => Done + LocalServers.List(names.Split(',', StringSplitOptions.RemoveEmptyEntries)),
         [SetState, var names, var state] => Done + LocalServers.SetState(names.Split(','), state),
+        [CheckServers, var names, var ms] when uint.TryParse(ms, out uint length) =>
+            Done + LocalServers.Check(names.Split(','), length),
         [Describe] => Done + Backups.NodeDescription.OfThisNode(NodeFiles.Corosync),
         [Disable] => Done + DisableHere(),
         [Leave] => StopHere(),
