@@ -64,7 +64,7 @@ def tcp() -> None:
 
 
 def websocket() -> None:
-    tls = ssl.create_default_context(cafile="trusted")
+    tls = ssl.create_default_context(cafile="site.pem")
     connection = tls.wrap_socket(socket.create_connection(("127.0.0.1", 443), 30), server_hostname="www.example.com")
     with connection, connection.makefile("rb") as received:
         connection.sendall(b"GET / HTTP/1.1\r\nHost: www.example.com\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
