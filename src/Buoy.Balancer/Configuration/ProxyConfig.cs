@@ -32,6 +32,9 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public bool HasFrontend => Kind != ProxyKind.Backend;
     public bool HasBackend => Kind != ProxyKind.Frontend;
     public bool Disabled { get; init; }
+
+    /// <summary>Whether <c>forward-auth</c> asks this backend, so that no guarded request passes without it.</summary>
+    public bool IsLoginService { get; init; }
     public IReadOnlyList<BindConfig> Binds { get; init; } = [];
     /// <summary>Null unless it is a <c>udp-lb</c> section.</summary>
     public UdpConfig? Udp { get; init; }

@@ -144,6 +144,9 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
     public int? Id { get; set; }
     public UdpConfig? Udp { get; set; }
 
+    /// <inheritdoc cref="ProxyConfig.IsLoginService"/>
+    public bool IsLoginService { get; set; }
+
     /// <summary>The <c>default_backend</c> of a backend section. It must exist, but is never used.</summary>
     public string? StrayBackend { get; set; }
     public List<BindConfig> Binds { get; } = [];
@@ -174,7 +177,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
         return new ProxyConfig
         {
             Index = Index, Id = id, ForcedId = Id is not null, Name = Name, Kind = Kind, Mode = s.Mode, Place = Place,
-            Disabled = s.Disabled, Udp = Udp,
+            Disabled = s.Disabled, Udp = Udp, IsLoginService = IsLoginService,
             Binds = Binds, Servers = Servers, DefaultBackend = defaultBackend, Timeouts = s.Timeouts,
             MaxConn = s.MaxConn, Backlog = s.Backlog, Retries = s.Retries, Redispatch = s.Redispatch,
             Balance = s.Balance ?? new BalanceConfig("roundrobin", null), HashType = s.HashType,

@@ -228,6 +228,13 @@ frontend certified
         assert [identity_in(body) for body in bodies.splitlines()] == [identity] * 3
 
 
+def test_route_above_that_of_the_service_is_refused():
+    (WORK / "haproxy.cfg").write_text(FILE + "  use_backend web if { hdr(host) shop.test }\n" + recipe())
+    checked = subprocess.run([PROGRAM, "balancer", "-c", "-f", WORK / "haproxy.cfg"], capture_output=True, text=True,
+                             check=False)
+    assert checked.returncode == 1 and "this 'use_backend' must be the first one of 'https'" in checked.stderr
+
+
 @pytest.mark.skipif(not OAUTH2_PROXY, reason="oauth2-proxy is not on the PATH")
 def test_single_sign_on_with_oauth2_proxy():
     run(["openssl", "genrsa", "-out", WORK / "key", "2048"])

@@ -130,9 +130,13 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
 
     /// <summary>
     /// Whether the server's checks matter for the report. A server on loopback does not, because it is a different
-    /// server on each node. A server whose name does not resolve counts as unreachable.
+    /// server on each node. The service of a login does all the same, since its node can serve nobody without it. A
+    /// server whose name does not resolve counts as unreachable.
     /// </summary>
     private static bool Counts(ServerRuntime s) => s is { CheckEnabled: true, UserWeight: > 0, Health.Draining: false }
         && (s.Health.Admin & (AdminFlags.ForcedMaintenance | AdminFlags.InheritedMaintenance)) == 0
-        && (s.Address is { } address ? !IPAddress.IsLoopback(address) : s.Fqdn is not null);
+        && (s.Backend.Config.IsLoginService || IsRemote(s));
+
+    private static bool IsRemote(ServerRuntime s) =>
+        s.Address is { } address ? !IPAddress.IsLoopback(address) : s.Fqdn is not null;
 }

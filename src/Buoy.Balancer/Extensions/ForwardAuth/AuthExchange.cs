@@ -2,6 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Extensions;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Extensions.ForwardAuth;
@@ -143,6 +144,9 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
     {
         if (server < 0)
         {
+            // The status tells an outage from an unused backend by this count.
+            var counters = _shard.Context.Counters;
+            counters.Block(_shard.Context.Id, counters.Backend(_action.Backend))[(int)Counter.SessionsTotal]++;
             Complete(AuthResponse.Missing);
             return;
         }

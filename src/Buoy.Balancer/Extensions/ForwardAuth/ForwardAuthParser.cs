@@ -21,7 +21,7 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
 
     public override void Finish(IReadOnlyList<ProxyBuilder> proxies)
     {
-        foreach (var (_, name, action, place) in _actions)
+        foreach (var (proxy, name, action, place) in _actions)
         {
             if (proxies.FirstOrDefault(p => p.HasBackend && p.Name == name) is not { } backend)
             {
@@ -30,7 +30,9 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
             }
 
             action.Backend = backend.Index;
+            backend.IsLoginService = true;
             RefuseUnsupported(backend);
+            RefuseHiddenRoute(proxy, name, action);
         }
 
         foreach (var (proxy, _, _, place) in _actions.DistinctBy(static used => used.Proxy))
@@ -91,6 +93,21 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
         var action = new AuthAction(_extension, path, login) { RunsOnce = true };
         _actions.Add((proxy, backend, action, context.Place));
         return action;
+    }
+
+    /// <summary>
+    /// A rule lets the service's own pages pass without a login, because their route leads to the service. An earlier
+    /// route would lead them to an application, as <c>/oauth2/../admin</c>.
+    /// </summary>
+    private void RefuseHiddenRoute(ProxyBuilder proxy, string service, AuthAction action)
+    {
+        var rules = proxy.Settings.Rules;
+        bool hasExemption = rules.Request.Exists(rule => rule.Action == action && rule.Condition is not null);
+        if (hasExemption && rules.Backends.FindIndex(route => route.Name == service) is > 0 and int late)
+        {
+            context.AlertAt(rules.Backends[late].Place, $"this 'use_backend' must be the first one of '{proxy.Name}'. "
+                + $"Otherwise that of {rules.Backends[0].Place} takes requests that 'forward-auth' lets pass unasked.");
+        }
     }
 
     private void RefuseUnsupported(ProxyBuilder backend)
