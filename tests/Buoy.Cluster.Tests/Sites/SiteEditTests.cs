@@ -106,6 +106,8 @@ public sealed class SiteEditTests
     [InlineData("http-request deny unless { src 10.0.0.0/8 };|use_backend wiki if { src 10.0.0.0/8 }")]
     [InlineData("|use_backend banned unless is_wiki")]
     [InlineData("use_backend app if { path_beg /static };use_backend banned if { src 10.0.0.1 }")]
+    [InlineData("http-request redirect prefix https://www.example.org code 301")]
+    [InlineData("http-request return status 200")]
     [InlineData("use_backend app if { hdr_end(host) .example };use_backend banned if { src 10.0.0.1 }")]
     public void Route_ComesAfterThoseForAllSites_OrIsRefused(string rules)
     {
@@ -119,6 +121,19 @@ public sealed class SiteEditTests
         file.Add(EditedFile.Site("plain", Shop));
         string route = $"{new SiteLines([Shop]).Route};";
         Assert.StartsWith(WithRules(rules.Replace(";|", $";{route}").Replace("|use", $"{route}use")), file.Text);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData(" unless { ssl_fc }", true)]
+    [InlineData(" if !{ ssl_fc } !{ path_beg /.well-known/acme-challenge/ }", true)]
+    [InlineData(" if { path_beg /login }", false)]
+    [InlineData(" unless { src 10.0.0.0/8 }", false)]
+    public void RedirectToTls_NeedsACertificate_OnlyIfItTakesAllPages(string condition, bool takesAll)
+    {
+        using var file = new EditedFile(WithRules($"http-request redirect scheme https{condition}"));
+        var refusal = Record.Exception(() => file.Add(EditedFile.Site("plain", Shop)));
+        Assert.Equal(takesAll, refusal?.Message.Contains("only by HTTPS") ?? false);
     }
 
     [Theory]

@@ -16,6 +16,12 @@ internal sealed class RouteOrder(ConfigDraft draft, ConfigSection frontend)
         || (line.Keyword is "http-request" or "tcp-request" && line.Words.Take(3).Any(static action => action
             is "deny" or "reject" or "tarpit" or "silent-drop" or "auth" or "forward-auth" or "return" or "redirect"));
 
+    public static bool NamesChallenges(string word) => word.Contains("acme-challenge", StringComparison.Ordinal);
+
+    /// <summary>A login ends only the requests of strangers.</summary>
+    public static bool EndsEachRequest(ConfigLine line) => TurnsAway(line) && line.Word(1) != "forward-auth"
+        && !line.Words.Any(static word => word is "if" or "unless") && line.Keyword != "tcp-request";
+
     /// <summary>Returns the route above which the new one goes, or null if it comes last.</summary>
     public ConfigLine? Next()
     {
@@ -75,8 +81,8 @@ internal sealed class RouteOrder(ConfigDraft draft, ConfigSection frontend)
     private bool LeadsToLogin(ConfigLine route) => draft.Remaining.Any(
         line => line.Words.ToArray() is ["http-request", "forward-auth", var service, ..] && service == route.Word(1));
 
-    private bool IsForChallenges(ConfigLine route) => Condition(route).Tests.Exists(static test =>
-        test.MustHold && test.Words.Any(static word => word.Contains("acme-challenge", StringComparison.Ordinal)));
+    private bool IsForChallenges(ConfigLine route) =>
+        Condition(route).Tests.Exists(static test => test.MustHold && test.Words.Any(NamesChallenges));
 
     private bool IsGuarded(ConfigLine route) => draft.Sections.Exists(section =>
         section is { Kind: "backend" or "listen" } && section.Name == route.Word(1) && section.Lines.Exists(TurnsAway));

@@ -32,8 +32,11 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
     private static bool IsRedirectToTls(ConfigLine line) => line.Words.ToArray()
         is ["http-request", "redirect", "scheme", "https", ..] or ["redirect", "scheme", "https", ..];
 
-    private static bool RedirectsAll(Entrance entrance) =>
-        entrance.Section.Lines.Exists(l => IsRedirectToTls(l) && !HostCondition.Of(l, entrance.Section).ReadsHost);
+    private static bool RedirectsAll(Entrance entrance) => entrance.Section.Lines.Exists(line =>
+        IsRedirectToTls(line) && HostCondition.Of(line, entrance.Section).Tests.TrueForAll(HoldsForPlainPages));
+
+    private static bool HoldsForPlainPages((string[] Words, bool MustHold) test) => !test.MustHold
+        && (test.Words is ["ssl_fc"] || test.Words.Any(RouteOrder.NamesChallenges));
 
     private static SiteEntry EntryOf(Entrance entrance, bool hasTls)
     {
@@ -187,6 +190,11 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
     {
         var section = entrance.Section;
         RefuseHostRules(section);
+        if (section.Lines.Find(RouteOrder.EndsEachRequest) is { } last)
+        {
+            throw new AmbiguousEditException($"{last.Place} ends each request before it could reach the site");
+        }
+
         InsertRules(section, new RouteOrder(draft, section).Next(), _lines.Route);
     }
 
