@@ -34,7 +34,7 @@ internal sealed class ServerControl(DailyTask task, TimeSpan patience = default)
     }
 
     public static CibException Outdated(string node) =>
-        Refusal($"{node} runs an earlier release, which tells too little about its servers; finish the upgrade first");
+        Refusal($"{node} runs an earlier release, which cannot take part; finish the upgrade first");
 
     /// <summary>
     /// Lists the servers with the state that an active node sees, and with the connections of all nodes added up.

@@ -39,7 +39,13 @@ internal sealed class HoldSurvey(
     /// <summary>The response has the hosts of the sampled HTTP requests.</summary>
     public const string Hosts = "recent-hosts";
 
+    /// <summary>The response says why the holds are not on that node's disk, and is empty if they are.</summary>
+    public const string Stored = "holds-stored";
+
     private const int SampleMs = 2000, RecentSeconds = 600;
+
+    /// <summary>Ends when the holds are stored, with the reason if they cannot be.</summary>
+    public Func<Task<string?>> AwaitSave { get; init; } = static () => Task.FromResult<string?>(null);
 
     /// <summary>Returns null if the request is not for this part. Called on the daemon's loop.</summary>
     public Task<string>? Serve(string request)
@@ -49,6 +55,8 @@ internal sealed class HoldSurvey(
             case [Obeys]:
                 bool obeys = balancers.Processes.Values.All(static p => p.HoldsObeyed == p.HoldsSent);
                 return Task.FromResult($"{NodeRequests.Done}{obeys}");
+            case [Stored]:
+                return DescribeSave();
             case [Backends, var site]:
                 return Task.FromResult(NodeRequests.Done + string.Join(' ', BackendsOf(site, [.. recent()])));
             case [Hosts]:
@@ -101,6 +109,8 @@ internal sealed class HoldSurvey(
             ShareOf(sample.Select(static request => ClientNetwork.NumberOf(request.Client))),
             ShareOf(announced.Select(ClientNetwork.NumberOf)));
     }
+
+    private async Task<string> DescribeSave() => NodeRequests.Done + await AwaitSave().ConfigureAwait(false);
 
     private List<SampledRequest> Sample(int seconds = RecentSeconds)
     {

@@ -31,6 +31,16 @@ internal static class HoldTask
         return ring;
     }
 
+    /// <summary>A node of an earlier release would serve those clients after the next failover.</summary>
+    public static void RequireUpgradedNodes(DailyTask task, MembershipReport ring)
+    {
+        var present = ring.Members.Where(static member => member.Present);
+        if (present.FirstOrDefault(node => TryAsk(task, node, HoldSurvey.Obeys) is null) is { } outdated)
+        {
+            throw ServerControl.Outdated(outdated.Name);
+        }
+    }
+
     /// <summary>Returns null if that node's daemon does not know the request, as one of an earlier release.</summary>
     public static string? TryAsk(DailyTask task, MemberReport node, string request)
     {
@@ -43,18 +53,14 @@ internal static class HoldTask
     public static void AwaitAllNodes(DailyTask task)
     {
         var members = task.Daemon.Membership().Members;
-        List<string> outdated = [];
+        List<string> unstored = [];
         foreach (var node in members.Where(static member => member.Present))
         {
-            string? obeys = null;
-            Await(() =>
+            bool Lags() => TryAsk(task, node, HoldSurvey.Obeys) == bool.FalseString;
+            Await(() => Lags() ? $"the balancer on {node.Name} to obey" : null, ObeySeconds);
+            if (TryAsk(task, node, HoldSurvey.Stored) is [_, ..] problem)
             {
-                obeys = TryAsk(task, node, HoldSurvey.Obeys);
-                return obeys == bool.FalseString ? $"the balancer on {node.Name} to obey" : null;
-            }, ObeySeconds);
-            if (obeys is null)
-            {
-                outdated.Add(node.Name);
+                unstored.Add($"{node.Name} {problem}");
             }
         }
 
@@ -63,10 +69,10 @@ internal static class HoldTask
             Warn($"{absent.Name} is offline, and learns this when it has joined again");
         }
 
-        if (outdated.Count > 0)
+        if (unstored.Count > 0)
         {
-            throw new CibException(ControlStatus.Error,
-                $"it is stored, but {string.Join(" and ", outdated)} will ignore it until Buoy is upgraded there");
+            throw new CibException(ControlStatus.Error, "it is in force, but a restart may undo it until the disk has "
+                + $"room: {string.Join("; ", unstored)}");
         }
     }
 }

@@ -65,7 +65,9 @@ internal static class PauseCommand
     {
         string seconds = time is null ? "" : $"{HoldInput.SecondsOf(time)}";
         string? page = file is null ? null : Convert.ToBase64String(ReadPage(file));
-        var members = HoldTask.Begin(task).Members.Where(static member => member.Present).ToList();
+        var ring = HoldTask.Begin(task);
+        HoldTask.RequireUpgradedNodes(task, ring);
+        var members = ring.Members.Where(static member => member.Present).ToList();
         var known = Survey(task);
         var unknown = names.Except(PausedIn(task).Select(static site => site.Name)).Where(n => !known.Has(n)).ToList();
         if (unknown is [var first, ..] && known.Names.Count > 0 && !isForced)
@@ -128,8 +130,26 @@ internal static class PauseCommand
         }
 
         others.ForEach(static site => Console.WriteLine($"{site.Name} is still paused"));
+        var backends = paused.Where(site => ended.Contains(site.Name)).SelectMany(static site => site.Backends);
+        if (WithoutServers(task, [.. backends]) is [_, ..] empty)
+        {
+            // The status would say OK until the first client has failed.
+            HoldTask.Warn($"no server of {string.Join(", ", empty)} takes clients, so they get 503. buoy server list says "
+                + "why, and buoy server ready brings back those that were taken out");
+            return;
+        }
+
         task.Finish(settles: false);
     }
+
+    private static List<string> WithoutServers(DailyTask task, HashSet<string> backends) => backends.Count == 0 ? [] :
+    [
+        .. from server in new ServerControl(task).List()
+           where backends.Contains(server.Backend)
+           group server by server.Backend into backend
+           where !backend.Any(static server => server.TakesClients)
+           select backend.Key,
+    ];
 
     private static byte[] ReadPage(string file)
     {

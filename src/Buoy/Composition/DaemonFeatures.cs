@@ -60,7 +60,10 @@ internal sealed record DaemonFeatures(
         };
         var history = new HistoryHost(daemon, Balancers.Hub, () => traffic.Serving, () => Balancers.Setups.Count > 0);
         var clients = new ClientHost(daemon, history, resource => sharing?.IsGoingBack(resource) == true);
-        var survey = new HoldSurvey(Balancers, daemon.RunDirectory, clients.Recent, nodeAddresses.All);
+        var survey = new HoldSurvey(Balancers, daemon.RunDirectory, clients.Recent, nodeAddresses.All)
+        {
+            AwaitSave = () => sharing?.AwaitSave() ?? Task.FromResult<string?>(null),
+        };
         Balancers.Counted = clients.OnCounts;
         traffic.Failing = clients.Failing;
         var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);

@@ -196,12 +196,23 @@ def test_pause_raises_no_alarm_and_judges_no_commit():
     assert "got the page of a planned pause" in told
 
     # The alarm is back with the clients.
-    first.shell(f"buoy site resume {HOST}")
+    said = first.shell(f"buoy site resume {HOST} 2>&1")
+    assert "no server of web takes clients" in said and "OK" not in said
     require(20, lambda: first.attempt("buoy status")[1].startswith("CRITICAL"), "an alarm", 1)
     shop.client.run("nft", "flush", "ruleset")
     shop.await_shoppers(40)
     shop.await_ok()
     assert "is not paused" in first.shell(f"buoy site resume {HOST}")
+
+
+def test_block_that_a_disk_cannot_keep_says_so_and_is_stored_later():
+    first, second = Site().nodes
+    journal = "/var/lib/buoy/journal"
+    second.shell(f"mv {journal} {journal}.before; mkdir {journal}")
+    status, said = first.attempt("buoy block 203.0.113.7 --for 1h 2>&1")
+    assert status == 2 and f"lb2 cannot write {journal}" in said
+    second.shell(f"rmdir {journal}")
+    require(20, lambda: second.attempt(f"grep -q block {journal}")[0] == 0, "the block is stored")
 
 
 def test_pause_names_what_it_would_miss():

@@ -251,10 +251,34 @@ def test_deploy_waits_for_the_upgrade(revision):
         def layers(self):
             return [installed(programs.pop(0))]
 
-    first, _ = Site(HalfUpgraded(), CONFIG[CONFIG.index("backend web\n"):]).nodes
-    for command in "buoy deploy web --each 'touch deployed'", "buoy server remove web/web1":
+    # No application runs here, so a check would fail.
+    first, _ = Site(HalfUpgraded(), CONFIG[CONFIG.index("backend web\n"):].replace(" check", "")).nodes
+    for command in ("buoy deploy web --each 'touch deployed'", "buoy server remove web/web1",
+                    f"buoy site pause {WWW} --force", "buoy block 203.0.113.7 --for 1h"):
         said = refused(first, command)
         assert "lb2 runs an earlier release" in said and "finish the upgrade first" in said
+
+
+def test_floating_ip_leaves_a_node_whose_login_service_has_died():
+    month = Month()
+    first, second = month.nodes
+    for node in month.nodes:
+        node.write("/root/sso.cfg", "frontend s\n mode http\n timeout client 1m\n bind 127.0.0.1:4180\n"
+                                    " http-request return status 202\n")
+        node.enable("sso", "exec buoy balancer -db -f /root/sso.cfg")
+        require(20, lambda node=node: ":4180 " in node.shell("ss -Hltn"), "the service listens")
+    first.write(HAPROXY_CFG, CONFIG.replace("\tbind :80\n", "\tbind :80\n\thttp-request forward-auth sso /auth\n")
+                + "backend sso\n\tserver oauth2 127.0.0.1:4180 check\n")
+    first.shell("buoy apply --force")
+    month.start_clients()
+    first.shell("systemctl stop sso")
+    require(30, lambda: ADDRESS in second.shell("ip address"), "the floating IP moves")
+    began = time.time() + 1
+    require(20, lambda: len(month.responses(began)) > 25, "more responses")
+    assert month.failures(began) == []
+
+    second.shell("systemctl stop sso")
+    require(40, lambda: first.attempt("buoy status")[1].startswith("CRITICAL"), "an alarm", 1)
 
 
 def test_rules_are_tested_without_private_keys():

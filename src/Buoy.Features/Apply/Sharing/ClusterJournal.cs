@@ -23,6 +23,7 @@ internal sealed class ClusterJournal
     private readonly Journal _journal;
     private readonly Func<DateTimeOffset> _now;
     private readonly List<Action> _awaitingSave = [];
+    private readonly Action _save = static () => { };
     private int _saves;
 
     /// <summary>Entries are read several times a second, and rarely change.</summary>
@@ -53,17 +54,31 @@ internal sealed class ClusterJournal
         }
 
         Frame[]? unsaved = null;
-        Received += frame =>
+        _save = () =>
         {
             // The entries of one commit follow each other closely, and share a write.
-            if (IsStored(frame) && Interlocked.Exchange(ref unsaved, [.. _journal.Entries.Where(IsStored)]) is null)
+            if (Interlocked.Exchange(ref unsaved, [.. _journal.Entries.Where(IsStored)]) is not null)
             {
-                _saves++;
-                worker.Run(() => Save(path, Interlocked.Exchange(ref unsaved, null)!), _ => EndSave(), error =>
+                return;
+            }
+
+            _saves++;
+            worker.Run(() => Save(path, Interlocked.Exchange(ref unsaved, null)!), _ => EndSave(null), error =>
+            {
+                string problem = $"cannot write {path}: {error}";
+                if (SaveError is null)
                 {
-                    warn($"cannot write {path}: {error}");
-                    EndSave();
-                });
+                    warn(problem);
+                }
+
+                EndSave(problem);
+            });
+        };
+        Received += frame =>
+        {
+            if (IsStored(frame))
+            {
+                _save();
             }
         };
     }
@@ -74,6 +89,9 @@ internal sealed class ClusterJournal
     private event Action<Frame>? Received;
 
     public uint Self => _hub.Self;
+
+    /// <summary>Why the last write of the file has failed, or null.</summary>
+    public string? SaveError { get; private set; }
 
     private static ReadOnlySpan<byte> Format => "buoy journal 1\n"u8;
 
@@ -118,8 +136,18 @@ internal sealed class ClusterJournal
         _awaitingSave.Add(done);
     }
 
-    private void EndSave()
+    /// <summary>A disk that was full would otherwise keep old entries until the next change.</summary>
+    public void RepeatFailedSave()
     {
+        if (SaveError is not null && _saves == 0)
+        {
+            _save();
+        }
+    }
+
+    private void EndSave(string? error)
+    {
+        SaveError = error;
         if (--_saves > 0)
         {
             return;

@@ -315,6 +315,14 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     }
 
     /// <inheritdoc/>
+    /// <summary>Ends when the journal is on this node's disk, with the reason if it cannot be, or null.</summary>
+    public Task<string?> AwaitSave()
+    {
+        var saved = new TaskCompletionSource<string?>();
+        _journal.AfterSave(() => saved.SetResult(_journal.SaveError));
+        return saved.Task;
+    }
+
     public void Dispose() => _worker.Dispose();
 
     /// <summary>Returns why the request is refused, or null.</summary>
@@ -513,6 +521,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     {
         _loop.ScheduleAligned(PollMs, () => _worker.Contain(Poll));
         _held.Follow();
+        _journal.RepeatFailedSave();
         NoteFailures();
         var setups = Setups;
         _keeper.Observe(_controller.Cib, setups, Cluster());
