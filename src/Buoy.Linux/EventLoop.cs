@@ -35,6 +35,9 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     private readonly int _wake;
     private readonly Dictionary<int, Watch> _watches = [];
     private readonly PriorityQueue<LoopTimer, (long Due, long Order)> _timers = new();
+
+    /// <summary>The scratch space of <see cref="SweepCancelled"/>.</summary>
+    private readonly List<(LoopTimer, (long, long))> _kept = [];
     private readonly ConcurrentQueue<Action> _posted = new();
     private readonly (long Second, long Ms)[] _longest = new (long, long)[60];
     private long _order;
@@ -322,9 +325,17 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
             return;
         }
 
-        var kept = _timers.UnorderedItems.Where(static i => i.Element.Pending).ToList();
+        foreach (var timer in _timers.UnorderedItems)
+        {
+            if (timer.Element.Pending)
+            {
+                _kept.Add(timer);
+            }
+        }
+
         _timers.Clear();
-        _timers.EnqueueRange(kept.Select(static i => (i.Element, i.Priority)));
+        _timers.EnqueueRange(_kept);
+        _kept.Clear();
         _cancelled = 0;
     }
 

@@ -7,17 +7,38 @@ namespace Buoy.Linux;
 /// </summary>
 public static unsafe partial class KernelRandom
 {
+    /// <summary>Up to 256 bytes always come whole.</summary>
+    private const int Batch = 128;
+
+    [ThreadStatic]
+    private static ushort[]? _numbers;
+
+    [ThreadStatic]
+    private static int _left;
+
     /// <summary>A number from 0 to 65535 that others cannot guess.</summary>
     public static ushort UInt16()
     {
-        ushort value;
-        nint n = getrandom(&value, sizeof(ushort), 0);
-        if (n != sizeof(ushort))
+        _numbers ??= new ushort[Batch];
+        if (_left == 0)
         {
-            throw new LinuxException("getrandom", Marshal.GetLastPInvokeError());
+            Fill(_numbers);
+            _left = Batch;
         }
 
-        return value;
+        return _numbers[--_left];
+    }
+
+    private static void Fill(ushort[] numbers)
+    {
+        int length = numbers.Length * sizeof(ushort);
+        fixed (ushort* first = numbers)
+        {
+            if (getrandom(first, length, 0) != length)
+            {
+                throw new LinuxException("getrandom", Marshal.GetLastPInvokeError());
+            }
+        }
     }
 
     [LibraryImport("libc", SetLastError = true)]

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
@@ -104,6 +105,11 @@ internal sealed class ResolvedServers(
     /// </summary>
     private bool IsSettled(List<ServerRuntime> users, Resolution r)
     {
+        if (users is [{ Address: { } own } only] && own.Equals(r.OnlyAddress))
+        {
+            return !LacksAddress(only);
+        }
+
         _answers.Clear();
         _answers.UnionWith(r.Addresses);
         _held.Clear();
@@ -191,21 +197,23 @@ internal sealed class ResolvedServers(
     /// <summary>Assigns an SRV name's records to servers, after a round of its resolution.</summary>
     private void Assign(Resolution r, long now)
     {
-        var services = r.Services.ToDictionary(s => s.Number, s => s.Service);
+        var services = r.Services.ToList();
+        var numbers = services.Select(static s => s.Number).ToHashSet();
         foreach (var (backend, free) in _free.GetValueOrDefault(r) ?? [])
         {
-            var users = backend.Servers.FindAll(s => s.ServiceResolution == r);
-            foreach (var gone in users.Where(s => s.ServiceNumber is { } n && !services.ContainsKey(n))
+            var users = backend.Servers.FindAll(s => s.ServiceResolution == r && s.ServiceNumber is not null);
+            foreach (var gone in users.Where(s => !numbers.Contains(s.ServiceNumber!.Value))
                 .OrderByDescending(s => s.ServiceNumber))
             {
                 Release(gone, now);
                 free.Add(gone);
             }
 
-            var holders = users.ToLookup(static s => s.ServiceNumber);
-            foreach (var (service, number) in r.Services.Where(s => s.Service.Weight != Resolution.Unconfirmed))
+            var holders = new Dictionary<int, ServerRuntime>(users.Count);
+            users.ForEach(s => holders.TryAdd(s.ServiceNumber ?? 0, s));
+            foreach (var (service, number) in services.Where(s => s.Service.Weight != Resolution.Unconfirmed))
             {
-                if (holders[number].FirstOrDefault() is { } known)
+                if (holders.TryGetValue(number, out var known))
                 {
                     Weigh(known, service, now);
                     Settle(known, service, r, now);
@@ -238,22 +246,24 @@ internal sealed class ResolvedServers(
         {
             Leave(s);
             s.Fqdn = service.Host;
-            bool ipv4 = s.Config.ResolvePrefer == "ipv4";
-            var address = s.Address;
-            if (address is null || !service.Addresses.Contains(address))
+            bool keepsAddress = s.Address is { } own && service.Addresses.Contains(own);
+            if (!keepsAddress || LacksAddress(s))
             {
-                address = service.Addresses
-                    .OrderBy(a => (a.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork) == ipv4 ? 0 : 1)
-                    .First();
+                var address = keepsAddress ? s.Address! : Preferred(service.Addresses, s.Config);
+                operations.GainAddress(s, address, $"{of.Section.Name}/{resolvers.AnsweredBy(of)?.Name}", now);
             }
-
-            operations.GainAddress(s, address, $"{of.Section.Name}/{resolvers.AnsweredBy(of)?.Name}", now);
         }
         else if (s.Resolution is null && Join(s, service.Host)
             && s.Resolution is { Status: ResolutionStatus.Valid } r)
         {
             Choose(s, r, now);
         }
+    }
+
+    private static IPAddress Preferred(IReadOnlyList<IPAddress> addresses, ServerConfig server)
+    {
+        var family = server.ResolvePrefer == "ipv4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
+        return addresses.FirstOrDefault(address => address.AddressFamily == family, addresses[0]);
     }
 
     /// <summary>

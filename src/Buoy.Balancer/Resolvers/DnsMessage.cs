@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Net;
 using System.Text;
@@ -67,15 +68,32 @@ public static class DnsMessage
     /// <summary>Longest name (RFC 1035 2.3.4).</summary>
     private const int MaxName = 255;
 
+    private const int MaxLabel = 63, HeaderLength = 12;
+
+    private static readonly SearchValues<char> NameCharacters =
+        SearchValues.Create("-.0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz");
+
     /// <summary>
     /// Returns true for a valid name: labels of 1 to 63 letters, digits, '-' or '_', with at most 253 characters in
     /// all. A final dot is allowed.
     /// </summary>
-    public static bool IsName(string name)
+    public static bool IsName(ReadOnlySpan<char> name)
     {
-        string n = name.EndsWith('.') ? name[..^1] : name;
-        return n.Length is > 0 and <= 253 && n.Split('.').All(l =>
-            l.Length is > 0 and <= 63 && l.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'));
+        var bare = name.EndsWith('.') ? name[..^1] : name;
+        if (bare.Length > MaxName - 2 || bare.ContainsAnyExcept(NameCharacters))
+        {
+            return false;
+        }
+
+        foreach (var label in bare.Split('.'))
+        {
+            if (bare[label].Length is 0 or > MaxLabel)
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     /// <summary>A recursive query for one name.</summary>
@@ -90,21 +108,24 @@ public static class DnsMessage
             throw new ArgumentException($"'{name}' is not a host name", nameof(name));
         }
 
-        var m = new List<byte>(64) { (byte)(id >> 8), (byte)id, 1, 0, 0, 1, 0, 0, 0, 0, 0,
-            (byte)(payloadSize > 0 ? 1 : 0) };
-        foreach (string label in name.TrimEnd('.').Split('.'))
+        var bare = name.AsSpan().TrimEnd('.');
+        ReadOnlySpan<byte> tail = [0, 0, (byte)type, 0, 1];
+        ReadOnlySpan<byte> edns = [0, 0, 41, (byte)(payloadSize >> 8), (byte)payloadSize, 0, 0, 0, 0, 0, 0];
+        edns = payloadSize > 0 ? edns : [];
+        byte additional = edns.IsEmpty ? (byte)0 : (byte)1;
+        ReadOnlySpan<byte> header = [(byte)(id >> 8), (byte)id, 1, 0, 0, 1, 0, 0, 0, 0, 0, additional];
+        byte[] query = new byte[HeaderLength + 1 + bare.Length + tail.Length + edns.Length];
+        header.CopyTo(query);
+        int at = HeaderLength;
+        foreach (var label in bare.Split('.'))
         {
-            m.Add((byte)label.Length);
-            m.AddRange(Encoding.ASCII.GetBytes(label));
+            query[at++] = (byte)bare[label].Length;
+            at += Encoding.ASCII.GetBytes(bare[label], query.AsSpan(at));
         }
 
-        m.AddRange([0, 0, (byte)type, 0, 1]);
-        if (payloadSize == 0)
-        {
-            return [.. m];
-        }
-
-        return [.. m, 0, 0, 41, (byte)(payloadSize >> 8), (byte)payloadSize, 0, 0, 0, 0, 0, 0];
+        tail.CopyTo(query.AsSpan(at));
+        edns.CopyTo(query.AsSpan(at + tail.Length));
+        return query;
     }
 
     /// <summary>The id of a message, null when it is too short to have one.</summary>
@@ -140,8 +161,8 @@ public static class DnsMessage
             return Failed(rcode == 0 ? DnsOutcome.Invalid : OfCode(rcode));
         }
 
-        int at = 12;
-        if (!ReadName(m, ref at, out string asked) || at + 4 > m.Length || !Same(asked, name)
+        int at = HeaderLength;
+        if (!ReadName(m, ref at, stackalloc char[MaxName], out var asked) || at + 4 > m.Length || !Same(asked, name)
             || BinaryPrimitives.ReadUInt16BigEndian(m[at..]) != (ushort)type
                 || BinaryPrimitives.ReadUInt16BigEndian(m[(at + 2)..]) != 1)
         {
@@ -171,11 +192,12 @@ public static class DnsMessage
     {
         string owner = name;
         bool cname = false;
-        var found = new List<IPAddress>();
+        var found = new List<IPAddress>(type == DnsType.Srv ? 0 : 1);
         var services = new List<DnsService>();
+        Span<char> room = stackalloc char[MaxName];
         for (int i = 0; i < count; i++)
         {
-            if (!ReadName(m, ref at, out string of) || at + 10 > m.Length
+            if (!ReadName(m, ref at, room, out var of) || at + 10 > m.Length
                 || at + 10 + BinaryPrimitives.ReadUInt16BigEndian(m[(at + 8)..]) > m.Length)
             {
                 // A truncated message may end within a record.
@@ -191,17 +213,18 @@ public static class DnsMessage
                 if (kind == (int)DnsType.Cname)
                 {
                     int inner = at;
-                    if (!ReadName(m, ref inner, out owner) || inner != at + length)
+                    if (!ReadName(m, ref inner, room, out var alias) || inner != at + length)
                     {
                         return Failed(DnsOutcome.Invalid);
                     }
 
+                    owner = alias.ToString();
                     cname = true;
                 }
                 else if (kind == (int)type && type == DnsType.Srv)
                 {
                     int inner = at + 6;
-                    if (length < 7 || !ReadName(m, ref inner, out string host) || inner != at + length)
+                    if (length < 7 || !ReadName(m, ref inner, room, out var host) || inner != at + length)
                     {
                         return Failed(DnsOutcome.Invalid);
                     }
@@ -209,7 +232,7 @@ public static class DnsMessage
                     // The target "." means that the service is not available.
                     if (IsName(host))
                     {
-                        services.Add(new DnsService(host, BinaryPrimitives.ReadUInt16BigEndian(m[(at + 4)..]),
+                        services.Add(new(host.ToString(), BinaryPrimitives.ReadUInt16BigEndian(m[(at + 4)..]),
                             BinaryPrimitives.ReadUInt16BigEndian(m[at..]),
                             BinaryPrimitives.ReadUInt16BigEndian(m[(at + 2)..]), []));
                     }
@@ -238,10 +261,13 @@ public static class DnsMessage
     {
         int authority = BinaryPrimitives.ReadUInt16BigEndian(m[8..]);
         int count = authority + BinaryPrimitives.ReadUInt16BigEndian(m[10..]);
-        var known = new Dictionary<string, List<IPAddress>>(StringComparer.OrdinalIgnoreCase);
+        var known = new Dictionary<string, List<IPAddress>>(services.Count, StringComparer.OrdinalIgnoreCase);
+        services.ForEach(service => known.TryAdd(service.Host, []));
+        var byName = known.GetAlternateLookup<ReadOnlySpan<char>>();
+        Span<char> room = stackalloc char[MaxName];
         for (int i = 0; i < count; i++)
         {
-            if (!ReadName(m, ref at, out string of) || at + 10 > m.Length
+            if (!ReadName(m, ref at, room, out var of) || at + 10 > m.Length
                 || at + 10 + BinaryPrimitives.ReadUInt16BigEndian(m[(at + 8)..]) > m.Length)
             {
                 // Addresses that are missing here can be resolved separately.
@@ -251,28 +277,26 @@ public static class DnsMessage
             int kind = BinaryPrimitives.ReadUInt16BigEndian(m[at..]);
             int length = BinaryPrimitives.ReadUInt16BigEndian(m[(at + 8)..]);
             at += 10;
-            if (i >= authority
-                && ((kind == (int)DnsType.A && length == 4) || (kind == (int)DnsType.Aaaa && length == 16)))
+            bool isAddress = (kind, length) is ((int)DnsType.A, 4) or ((int)DnsType.Aaaa, 16);
+            if (i >= authority && isAddress && byName.TryGetValue(of, out var addresses))
             {
-                known.TryAdd(of, []);
-                known[of].Add(new IPAddress(m.Slice(at, length)));
+                addresses.Add(new IPAddress(m.Slice(at, length)));
             }
 
             at += length;
         }
 
-        return services.ConvertAll(
-            s => known.TryGetValue(s.Host, out var addresses) ? s with { Addresses = addresses } : s);
+        return services.ConvertAll(s => known[s.Host] is [_, ..] addresses ? s with { Addresses = addresses } : s);
     }
 
     /// <summary>
     /// Reads a name and advances past it. Returns false if it is malformed or its compression pointers could loop.
     /// </summary>
-    private static bool ReadName(ReadOnlySpan<byte> m, ref int at, out string name)
+    /// <param name="name">It lies in <paramref name="room"/>.</param>
+    private static bool ReadName(scoped ReadOnlySpan<byte> m, scoped ref int at, Span<char> room, out Span<char> name)
     {
-        var s = new StringBuilder();
-        name = "";
-        int here = at, lowest = at, after = -1;
+        name = [];
+        int here = at, lowest = at, after = -1, filled = 0;
         while (true)
         {
             if (here >= m.Length)
@@ -304,7 +328,7 @@ public static class DnsMessage
                 continue;
             }
 
-            if ((length & 0xC0) != 0 || here + 1 + length > m.Length || s.Length + length + 1 > MaxName)
+            if ((length & 0xC0) != 0 || here + 1 + length > m.Length || filled + length + 1 > MaxName)
             {
                 return false;
             }
@@ -312,26 +336,22 @@ public static class DnsMessage
             if (length == 0)
             {
                 at = after < 0 ? here + 1 : after;
-                name = s.ToString();
+                name = room[..filled];
                 return true;
             }
 
-            if (s.Length > 0)
+            if (filled > 0)
             {
-                s.Append('.');
+                room[filled++] = '.';
             }
 
-            foreach (byte b in m.Slice(here + 1, length))
-            {
-                s.Append((char)b);
-            }
-
+            filled += Encoding.Latin1.GetChars(m.Slice(here + 1, length), room[filled..]);
             here += 1 + length;
         }
     }
 
-    private static bool Same(string a, string b) =>
-        a.AsSpan().TrimEnd('.').Equals(b.AsSpan().TrimEnd('.'), StringComparison.OrdinalIgnoreCase);
+    private static bool Same(ReadOnlySpan<char> a, ReadOnlySpan<char> b) =>
+        a.TrimEnd('.').Equals(b.TrimEnd('.'), StringComparison.OrdinalIgnoreCase);
 
     private static DnsOutcome OfCode(int rcode) =>
         rcode switch { 3 => DnsOutcome.Nx, 5 => DnsOutcome.Refused, _ => DnsOutcome.Other };

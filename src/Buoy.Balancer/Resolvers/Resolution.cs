@@ -1,5 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace Buoy.Balancer.Resolvers;
 
@@ -41,7 +43,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     private const int MaxServices = 4096;
 
     private readonly List<(IPAddress Address, long Seen)> _records = [];
-    private readonly List<(DnsService Service, long Seen, int Number)> _services = [];
+    private readonly Dictionary<Target, (DnsService Service, long Seen, int Number)> _services = [];
     private readonly Dictionary<int, DnsOutcome> _failed = [];
     private int _numbers;
     private int _triesLeft;
@@ -69,7 +71,8 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     public bool IsService { get; } = name.StartsWith('_');
 
     /// <summary>The known services, the newest first, each with an increasing sequence number.</summary>
-    public IEnumerable<(DnsService Service, int Number)> Services => _services.Select(s => (s.Service, s.Number));
+    public IEnumerable<(DnsService Service, int Number)> Services =>
+        _services.Values.OrderByDescending(static s => s.Number).Select(static s => (s.Service, s.Number));
 
     /// <summary>True if IPv4 addresses are queried first.</summary>
     public bool PreferIpv4 => preferIpv4;
@@ -92,6 +95,9 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     /// <summary>Addresses known now, those of the last answer first.</summary>
     public IEnumerable<IPAddress> Addresses => _records.Select(r => r.Address);
 
+    /// <summary>The address, if exactly one is known.</summary>
+    public IPAddress? OnlyAddress => _records is [var only] ? only.Address : null;
+
     private DnsType Preferred => First(section, name, preferIpv4);
 
     /// <summary>Notes the address with which a server has started.</summary>
@@ -110,13 +116,12 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     /// </summary>
     public int Restore(string host, int port, long now)
     {
-        int known = IndexOf(host, port);
-        if (known >= 0)
+        if (_services.TryGetValue(new(host, port), out var known))
         {
-            return _services[known].Number;
+            return known.Number;
         }
 
-        _services.Insert(0, (new(host, port, 0, Unconfirmed, []), now - 1, ++_numbers));
+        _services.Add(new(host, port), (new(host, port, 0, Unconfirmed, []), now - 1, ++_numbers));
         return _numbers;
     }
 
@@ -196,38 +201,95 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     public bool HoldExpired(long now) =>
         Status is not (ResolutionStatus.None or ResolutionStatus.Valid) && now - _failingSince >= Hold(Status);
 
-    private int IndexOf(string host, int port) => _services.FindIndex(
-        s => s.Service.Port == port && s.Service.Host.Equals(host, StringComparison.OrdinalIgnoreCase));
+    private static bool IsSame(DnsService a, DnsService b) =>
+        (a.Weight, a.Priority, a.Host) == (b.Weight, b.Priority, b.Host) && a.Addresses.SequenceEqual(b.Addresses);
 
     private void Learn(DnsAnswer answer, long now)
     {
-        var addresses = answer.Addresses.ToHashSet();
-        foreach (var offered in answer.Services)
+        _hasPreferred = QueryType == Preferred;
+        if (IsService)
         {
-            // A SRV response may carry addresses of both families.
-            var service = offered;
-            if (section.Family is { } only)
+            LearnServices(answer, now);
+            return;
+        }
+
+        if (!Repeats(answer.Addresses, now))
+        {
+            LearnAddresses(answer.Addresses, now);
+        }
+    }
+
+    /// <summary>Most answers are the last one again, which only renews the records.</summary>
+    private bool Repeats(IReadOnlyList<IPAddress> addresses, long now)
+    {
+        if (addresses.Count != _records.Count)
+        {
+            return false;
+        }
+
+        for (int i = 0; i < addresses.Count; i++)
+        {
+            if (!addresses[i].Equals(_records[i].Address))
             {
-                service = offered with { Addresses = [.. offered.Addresses.Where(a => a.AddressFamily == only)] };
+                return false;
             }
 
-            int known = IndexOf(service.Host, service.Port);
-            if (known >= 0)
+            _records[i] = (_records[i].Address, now);
+        }
+
+        return true;
+    }
+
+    private void LearnAddresses(IReadOnlyList<IPAddress> answered, long now)
+    {
+        var addresses = answered.ToHashSet();
+        _records.RemoveAll(r => addresses.Contains(r.Address) || now - r.Seen >= section.HoldObsolete);
+        _records.InsertRange(0, answered.Distinct().Select(a => (a, now)));
+    }
+
+    private void LearnServices(DnsAnswer answer, long now)
+    {
+        foreach (var offered in answer.Services)
+        {
+            var service = section.Family is { } only ? WithFamily(offered, only) : offered;
+            var target = new Target(service.Host, service.Port);
+            ref var known = ref CollectionsMarshal.GetValueRefOrNullRef(_services, target);
+            if (Unsafe.IsNullRef(ref known))
             {
-                _services[known] = (service, now, _services[known].Number);
+                Add(target, service, now);
+                continue;
             }
-            else if (_services.Count < MaxServices)
+
+            known.Seen = now;
+
+            // Keeping the older object spares the collector from moving a new one after each answer.
+            if (!IsSame(known.Service, service))
             {
-                _services.Insert(0, (service, now, ++_numbers));
+                known.Service = service;
             }
         }
 
         // A truncated answer does not show that the other services are gone.
         int hold = Math.Max(section.HoldObsolete, answer.Outcome == DnsOutcome.Truncated ? section.HoldOther : 0);
-        _services.RemoveAll(s => s.Seen != now && now - s.Seen >= hold);
-        _records.RemoveAll(r => addresses.Contains(r.Address) || now - r.Seen >= section.HoldObsolete);
-        _records.InsertRange(0, answer.Addresses.Distinct().Select(a => (a, now)));
-        _hasPreferred = QueryType == Preferred;
+        foreach (var (target, (_, seen, _)) in _services)
+        {
+            if (seen != now && now - seen >= hold)
+            {
+                _services.Remove(target);
+            }
+        }
+    }
+
+    /// <summary>A SRV response may carry addresses of both families.</summary>
+    private static DnsService WithFamily(DnsService service, AddressFamily only) =>
+        service with { Addresses = [.. service.Addresses.Where(a => a.AddressFamily == only)] };
+
+    private void Add(Target target, DnsService service, long now)
+    {
+        if (_services.Count < MaxServices)
+        {
+            _services.Add(target, (service, now, ++_numbers));
+        }
     }
 
     private ResolutionEffect AskOther(long now)
@@ -277,4 +339,12 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         DnsOutcome.Refused => ResolutionStatus.Refused,
         _ => ResolutionStatus.Other,
     };
+
+    private readonly record struct Target(string Host, int Port)
+    {
+        public bool Equals(Target other) =>
+            Port == other.Port && Host.Equals(other.Host, StringComparison.OrdinalIgnoreCase);
+
+        public override int GetHashCode() => Host.GetHashCode(StringComparison.OrdinalIgnoreCase) ^ Port;
+    }
 }

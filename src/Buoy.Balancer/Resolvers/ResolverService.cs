@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using Buoy.Linux;
 using Buoy.Linux.Sockets;
@@ -48,8 +49,8 @@ public sealed class NameServerCounters
 public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : IDisposable
 {
     /// <summary>
-    /// The number of rounds that begin at once, chosen to fit the socket buffers on both sides. Another round begins
-    /// for each that ends, and a whole new burst after <see cref="BurstMs"/>.
+    /// The number of rounds that begin at once, chosen to fit the socket buffers on both sides. More begin when
+    /// half of them have ended, and a whole new burst after <see cref="BurstMs"/>.
     /// </summary>
     private const int Burst = 64;
     private const int BurstMs = 20;
@@ -58,6 +59,9 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     /// The maximum number of pending queries. Half of the ids stay free for names that rules resolve.
     /// </summary>
     private const int MaxQueries = 32768;
+
+    /// <summary>Rounds begin only so many times in each <c>timeout resolve</c>, to share their wake-ups.</summary>
+    private const int StartsPerInterval = 32;
     private readonly List<Section> _sections = [];
     private readonly Dictionary<Resolution, Entry> _entries = [];
 
@@ -102,7 +106,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
         public ResolversConfig Config { get; }
 
-        public IReadOnlyList<NameServer> NameServers { get; }
+        public ImmutableArray<NameServer> NameServers { get; }
 
         internal Dictionary<(string, bool), Entry> Entries { get; } = [];
 
@@ -127,6 +131,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         public ushort? Id { get; set; }
         public Resolution Resolution { get; } = resolution;
         public EventLoop.LoopTimer? Timer { get; set; }
+        public Action OnDeadline { get; set; } = null!;
         public int Users { get; set; }
         public NameServer? LastFrom { get; set; }
         public HashSet<int> Answered { get; } = [];
@@ -158,10 +163,8 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         var key = (name.ToLowerInvariant(), preferIpv4);
         if (!s.Entries.TryGetValue(key, out var e))
         {
-            e = new Entry(s, new Resolution(s.Config, name, preferIpv4, () => NewId(s)));
+            e = Begin(s, new Resolution(s.Config, name, preferIpv4, () => NewId(s)));
             s.Entries.Add(key, e);
-            _entries.Add(e.Resolution, e);
-            e.Timer = loop.Schedule(0, () => OnDeadline(s, e));
         }
 
         e.Users++;
@@ -195,6 +198,15 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         {
             Drop(n);
         }
+    }
+
+    private Entry Begin(Section s, Resolution resolution)
+    {
+        var e = new Entry(s, resolution);
+        e.OnDeadline = () => OnDeadline(s, e);
+        e.Timer = loop.Schedule(0, e.OnDeadline);
+        _entries.Add(resolution, e);
+        return e;
     }
 
     /// <summary>Cancels the entry's timer, its place in the queue of due rounds, and its pending query.</summary>
@@ -234,8 +246,13 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
             return;
         }
 
-        foreach (var n in s.NameServers.Where(n => !e.Answered.Contains(n.Index)))
+        foreach (var n in s.NameServers)
         {
+            if (e.Answered.Contains(n.Index))
+            {
+                continue;
+            }
+
             if (n.Truncated.GetValueOrDefault(id) is { Services.Count: > 0 } part)
             {
                 // A firewall may drop DNS over TCP.
@@ -259,14 +276,16 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
         if (s.Due.Count > 0)
         {
-            s.NextBurst ??= loop.Schedule(BurstMs, () =>
-            {
-                s.Begun.Clear();
-                s.NextBurst = null;
-                BeginRounds(s);
-            });
+            s.NextBurst ??= ScheduleBurst(s);
         }
     }
+
+    private EventLoop.LoopTimer ScheduleBurst(Section s) => loop.Schedule(BurstMs, () =>
+    {
+        s.Begun.Clear();
+        s.NextBurst = null;
+        BeginRounds(s);
+    });
 
     private void Act(Section s, Entry e, ResolutionEffect effect)
     {
@@ -277,7 +296,9 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
         var r = e.Resolution;
         Withdraw(e);
-        e.Timer = loop.Schedule(r.Deadline - EventLoop.Now, () => OnDeadline(s, e));
+        int step = effect == ResolutionEffect.Ended ? Math.Max(1, s.Config.TimeoutResolve / StartsPerInterval) : 1;
+        long due = (r.Deadline + step - 1) / step * step;
+        e.Timer = loop.Schedule(due - EventLoop.Now, e.OnDeadline);
         if (effect == ResolutionEffect.Ended)
         {
             if (r.Status != ResolutionStatus.Valid)
@@ -315,11 +336,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
         if (n.Fd < 0)
         {
-            n.Fd = ControlSocket.ConnectUdp(n.Address);
-            if (n.Fd >= 0)
-            {
-                loop.Add(n.Fd, PollEvents.Readable, _ => OnReadable(n));
-            }
+            Open(n);
         }
 
         if (n.Fd < 0 || ControlSocket.Send(n.Fd, query) < 0)
@@ -332,6 +349,15 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
                 ControlSocket.Close(n.Fd);
                 n.Fd = -1;
             }
+        }
+    }
+
+    private void Open(NameServer n)
+    {
+        n.Fd = ControlSocket.ConnectUdp(n.Address);
+        if (n.Fd >= 0)
+        {
+            loop.Add(n.Fd, PollEvents.Readable, _ => OnReadable(n));
         }
     }
 
@@ -445,7 +471,12 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         e.LastFrom = n;
         e.Answered.Add(n.Index);
         Act(n.Section, e, e.Resolution.OnAnswer(n.Index, answer, EventLoop.Now));
-        BeginRounds(n.Section);
+
+        // Half a burst at once lets both sides work on many queries for each wake-up.
+        if (n.Section.Begun.Count <= Burst / 2)
+        {
+            BeginRounds(n.Section);
+        }
     }
 
     private void Drop(NameServer n)

@@ -122,6 +122,25 @@ public sealed class DnsMessageTests
             + "0000290200000000000000",
         Convert.ToHexString(Query));
 
+    [Theory]
+    [InlineData("_web._tcp.a-1.test.", true)]
+    [InlineData("", false)]
+    [InlineData(".", false)]
+    [InlineData("a..b", false)]
+    [InlineData("a..", false)]
+    [InlineData("a b", false)]
+    [InlineData("ä.test", false)]
+    public void Name_HasLabelsOfLettersAndDigits(string name, bool isName) =>
+        Assert.Equal(isName, DnsMessage.IsName(name));
+
+    [Theory]
+    [InlineData(63, 1, true)]
+    [InlineData(64, 1, false)]
+    [InlineData(1, 127, true)]
+    [InlineData(1, 128, false)]
+    public void Name_IsBounded(int label, int labels, bool isName) =>
+        Assert.Equal(isName, DnsMessage.IsName(string.Join('.', Enumerable.Repeat(new string('a', label), labels))));
+
     [Fact]
     public void Read_AddressBehindCname_IsFound()
     {
