@@ -1,7 +1,7 @@
 """
 What monitoring and deployment tools cost, beside HAProxy 3.4: listings, pages, changes and DNS, each with 1000 and
-10,000 servers or entries. The programs take turns, and a second HAProxy gives the noise. Needs root and
-tests/originals.sh.
+10,000 servers and entries. The programs take turns, and a second HAProxy gives the noise. The growth is Buoy's cost at
+the large size divided by that at the small one. Needs root and tests/originals.sh.
 """
 import argparse
 import contextlib
@@ -21,9 +21,10 @@ from lab.sandbox import Sandbox
 from lab.system import DEPLOYED, PROGRAM, WORK, Failure, require, sh
 from large import HAPROXY, cpu_ms, megabytes
 
-SIZES, SERVERS_EACH, TURN_SECONDS, DNS_PORT, DNS_SECONDS = (1000, 10_000), 10, 0.25, 5353, 1
-COMMANDS = {"Buoy": ["env", f"NEWEST_PROGRAM={PROGRAM}", HAPROXY, "balancer"], "HAProxy": [HAPROXY, "-q"],
-            "noise": [HAPROXY, "-q"]}
+SIZES, SERVERS_EACH, TURN_SECONDS, DNS_PORT, DNS_SECONDS = (1000, 10_000), 10, 0.1, 5353, 2
+MAP, LIST = WORK / "map", WORK / "list"
+Round = dict[str, float]
+Rows = dict[str, list[Round]]
 
 
 @dataclass
@@ -34,64 +35,104 @@ class Balancer:
     def connect(self) -> socket.socket:
         return socket.create_connection(("127.0.0.1", self.port), 60)
 
-    def ask(self, command: str) -> int:
-        """Gives the length of the reply."""
+    def ask(self, command: str) -> bytes:
         with socket.socket(socket.AF_UNIX) as connection:
             connection.connect(str(WORK / f"{self.port}.sock"))
             connection.sendall(f"{command}\n".encode())
             return read_all(connection)
 
-    def get(self, path: str) -> int:
+    def get(self, path: str) -> bytes:
         with self.connect() as connection:
             connection.sendall(f"GET {path} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n".encode())
             return read_all(connection)
 
     def is_up(self) -> bool:
         with contextlib.suppress(OSError):
-            return self.get("/up") > 0
+            return bool(self.get("/up"))
         return False
 
 
 Action = Callable[[Balancer, int], object]
 
 
-def read_all(connection: socket.socket) -> int:
-    return sum(map(len, iter(lambda: connection.recv(1 << 20), b"")))
+def read_all(connection: socket.socket) -> bytes:
+    return b"".join(iter(lambda: connection.recv(1 << 20), b""))
 
 
-def listing(command: str) -> Action:
-    def run(balancer: Balancer, _: int) -> None:
-        if (balancer.get(command) if command[0] == "/" else balancer.ask(command)) < SIZES[0]:
-            raise Failure(f"the reply to '{command}' is too short")
+def query(command: str, expected: str) -> Action:
+    """A command, or a page if it begins with a slash. Each run has another number in place of {0}."""
+    def run(balancer: Balancer, number: int) -> None:
+        text = command.format(1 + number % 200)
+        reply = balancer.get(text) if text[0] == "/" else balancer.ask(text)
+        if expected.encode() not in reply or (not expected and reply.strip()):
+            raise Failure(f"the reply to '{text}' is {reply[:200]!r}")
     return run
 
 
 def change(command: str) -> Action:
-    def run(balancer: Balancer, number: int) -> None:
-        if balancer.ask(command.format(1 + number % 200)) > 1:
-            raise Failure(f"'{command}' was refused")
-    return run
+    return query(command, "")
 
 
 ACTIONS: dict[str, Action] = {
-    "`show stat`": listing("show stat"), "`show stat json`": listing("show stat json"),
-    "the statistics page": listing("/stats"), "`show servers state`": listing("show servers state"),
-    "`show map`": listing(f"show map {WORK}/map"), "`set weight`": change("set weight b7/s3 {}"),
-    "`set map`": change(f"set map {WORK}/map host7.test {{}}")}
+    "`show stat`": query("show stat", "b7,s3,"),
+    "`show stat json`": query("show stat json", '"b7"'),
+    "`show stat typed`": query("show stat typed", ":b7"),
+    "`show stat` of one backend": query("show stat b7 4 -1", "b7,s3,"),
+    "the statistics page": query("/stats", "</html>"),
+    "the statistics page as CSV": query("/stats;csv", "b7,s3,"),
+    "the statistics page of one backend": query("/stats?scope=table", "</html>"),
+    "a scrape": query("/metrics", 'proxy="b7"'),
+    "`show servers state`": query("show servers state", " b7 "),
+    "`show servers state` of one backend": query("show servers state b7", " b7 "),
+    "`show servers conn`": query("show servers conn", "b7/s3"),
+    "`show backend`": query("show backend", "b7"),
+    "`show info`": query("show info", "Uptime"),
+    "`show map`": query(f"show map {MAP}", "host7.test"),
+    "`show acl`": query(f"show acl {LIST}", "10.0.0.7"),
+    "`show table`": query("show table table", "key=10.0.0.7 "),
+    "`show table` of one key": query("show table table key 10.0.0.7", "key=10.0.0.7 "),
+    "`show table` with a filter": query("show table table data.gpc0 gt 998", "key="),
+    "`get map`": query(f"get map {MAP} host7.test", "found=yes"),
+    "`get weight`": query("get weight b7/s3", "initial"),
+    "`set weight`": change("set weight b7/s3 {0}"),
+    "`set map`": change(f"set map {MAP} host7.test {{0}}"),
+    "`add map` and `del map`": change(f"add map {MAP} new{{0}} 1; del map {MAP} new{{0}}"),
+    "`add acl` and `del acl`": change(f"add acl {LIST} 10.9.9.{{0}}; del acl {LIST} 10.9.9.{{0}}"),
+    "`set table` and `clear table`":
+        change("set table table key 10.9.9.{0} data.gpc0 1; clear table table key 10.9.9.{0}"),
+    "`set server … state`": change("set server b7/s4 state maint; set server b7/s4 state ready"),
+    "`set server … addr`": query("set server b7/s5 addr 127.0.1.{0}", "change"),
+    "`set maxconn server`": change("set maxconn server b7/s6 {0}"),
+    "`add server` and `del server`": query("add server b7/new 127.0.0.1:9100; del server b7/new", "deleted"),
+    "`clear counters`": change("clear counters"),
+}
 
 
-def head(port: int) -> str:
-    return (f"global\n  nbthread 1\n  maxconn 100\n  stats socket {WORK}/{port}.sock level admin\n"
+def head(port: int, threads: int) -> str:
+    return (f"global\n  nbthread {threads}\n  maxconn 100\n  stats socket {WORK}/{port}.sock level admin\n"
             "defaults\n  mode http\n  timeout connect 5s\n  timeout client 60s\n  timeout server 60s\n"
             f"frontend f\n  bind :{port}\n  monitor-uri /up\n  stats enable\n  stats uri /stats\n"
-            "  http-request return status 204 if { path /none }\n")
+            "  http-request return status 204 if { path /none }\n"
+            "  http-request use-service prometheus-exporter if { path /metrics }\n")
+
+
+def address(number: int) -> str:
+    return f"10.0.{number // 256}.{number % 256}"
 
 
 def with_servers(size: int) -> str:
-    (WORK / "map").write_text("".join(f"host{n}.test {n}\n" for n in range(size)))
+    MAP.write_text("".join(f"host{n}.test {n}\n" for n in range(size)))
+    LIST.write_text("".join(f"{address(n)}\n" for n in range(size)))
     servers = "".join(f"  server s{n} 127.0.0.1:{9000 + n}\n" for n in range(SERVERS_EACH))
-    backends = "".join(f"backend b{n}\n{servers}" for n in range(size // SERVERS_EACH))
-    return f"  acl known hdr(host),map({WORK}/map) -m found\n{backends}"
+    backends = "".join(f"backend b{n}\n  balance roundrobin\n{servers}" for n in range(size // SERVERS_EACH))
+    return (f"  acl known hdr(host),map({MAP}) -m found\n  acl listed src -f {LIST}\n{backends}"
+            f"backend table\n  stick-table type ip size {2 * size} expire 1h store gpc0,http_req_rate(10s)\n")
+
+
+def fill_table(balancer: Balancer, size: int) -> None:
+    for first in range(0, size, 100):
+        numbers = range(first, first + 100)
+        balancer.ask(";".join(f"set table table key {address(n)} data.gpc0 {n % 1000}" for n in numbers))
 
 
 def with_names(size: int) -> str:
@@ -113,11 +154,15 @@ def serve_names() -> None:
 
 
 @contextlib.contextmanager
-def running(sections: str) -> Iterator[dict[str, Balancer]]:
+def running(sections: str, options: argparse.Namespace) -> Iterator[dict[str, Balancer]]:
+    commands = {"HAProxy": [HAPROXY, "-q"], "noise": [HAPROXY, "-q"]}
+    for name, program in ("Buoy", PROGRAM), ("before", options.before):
+        if program:
+            commands[name] = ["env", f"NEWEST_PROGRAM={program}", HAPROXY, "balancer"]
     with contextlib.ExitStack() as cleanup:
         balancers = {}
-        for port, (name, command) in enumerate(COMMANDS.items(), 8000):
-            (WORK / f"{port}.cfg").write_text(head(port) + sections)
+        for port, (name, command) in enumerate(commands.items(), 8000):
+            (WORK / f"{port}.cfg").write_text(head(port, options.threads) + sections)
             process = subprocess.Popen([DEPLOYED, *command, "-db", "-f", WORK / f"{port}.cfg"],
                                        stderr=subprocess.DEVNULL)
             cleanup.callback(process.wait)
@@ -153,48 +198,64 @@ def slowest_client(balancer: Balancer, action: Action) -> float:
     return 1000 * max(waits)
 
 
-def report(row: str, rounds: list[dict[str, float]]) -> None:
-    ours, theirs = (statistics.median(found[name] for found in rounds) for name in ("Buoy", "HAProxy"))
-    ratio, noise = (cell([found[name] / found["HAProxy"] for found in rounds]) for name in ("Buoy", "noise"))
-    print(f"| {row} | {ours:.3g} | {theirs:.3g} | {ratio} | {noise} |", flush=True)
+def measure_servers(size: int, options: argparse.Namespace) -> Rows:
+    rounds = range(options.rounds)
+    with running(with_servers(size), options) as balancers:
+        for balancer in balancers.values():
+            fill_table(balancer, size)
+        rows = {f"{title}, CPU ms": [{name: cost(b, action) for name, b in balancers.items()} for _ in rounds]
+                for title, action in ACTIONS.items() if options.only in title}
+        rows["the peak of memory, MB"] = [{name: megabytes(b.pid, "VmHWM") for name, b in balancers.items()}]
+        rows["the slowest client during `show stat`, ms"] = [
+            {name: slowest_client(b, ACTIONS["`show stat`"]) for name, b in balancers.items()} for _ in rounds]
+    return rows
 
 
-def measure_servers(size: int, rounds: int, only: str) -> None:
-    with running(with_servers(size)) as balancers:
-        for title, action in ACTIONS.items():
-            if only in title:
-                report(f"{title}, {size}: CPU ms",
-                       [{name: cost(b, action) for name, b in balancers.items()} for _ in range(rounds)])
-        report(f"all of them, {size}: peak MB", [{name: megabytes(b.pid, "VmHWM") for name, b in balancers.items()}])
-        report(f"the slowest client during `show stat`, {size}: ms",
-               [{name: slowest_client(b, ACTIONS["`show stat`"]) for name, b in balancers.items()}
-                for _ in range(rounds)])
-
-
-def measure_names(size: int, rounds: int) -> None:
-    with running(with_names(size)) as balancers:
+def measure_names(size: int, options: argparse.Namespace) -> Rows:
+    with running(with_names(size // 10), options) as balancers:
         found = []
-        for _ in range(rounds):
+        for _ in range(options.rounds):
             before = {name: cpu_ms(b.pid) for name, b in balancers.items()}
             time.sleep(DNS_SECONDS)
-            found.append({name: cpu_ms(b.pid) - before[name] for name, b in balancers.items()})
-        report(f"DNS, {size} names each second: CPU ms", found)
+            found.append({name: (cpu_ms(b.pid) - before[name]) / DNS_SECONDS for name, b in balancers.items()})
+    return {"DNS for a tenth of the servers each second, CPU ms": found}
+
+
+def report(title: str, small: list[Round], large: list[Round]) -> None:
+    def ours(rounds: list[Round]) -> float:
+        return statistics.median(found["Buoy"] for found in rounds)
+
+    def ratio(rounds: list[Round], name: str) -> str:
+        return cell([found[name] / found["HAProxy"] for found in rounds])
+
+    cells = [title, f"{ours(large):.3g}", ratio(small, "Buoy"), ratio(large, "Buoy"), ratio(large, "noise"),
+             f"{ours(large) / ours(small):.1f}"]
+    if "before" in small[0]:
+        cells += [ratio(small, "before"), ratio(large, "before")]
+    print(f"| {' | '.join(cells)} |")
 
 
 def measure(options: argparse.Namespace) -> None:
     sh("ip link set lo up")
     threading.Thread(target=serve_names, daemon=True).start()
-    print("| median | Buoy | HAProxy | ratio | noise |\n| --- | --- | --- | --- | --- |")
-    for size in SIZES:
+    sizes: list[Rows] = [{} for _ in SIZES]
+    for rows, size in zip(sizes, SIZES, strict=True):
         if any(options.only in title for title in ACTIONS):
-            measure_servers(size, options.rounds, options.only)
+            rows.update(measure_servers(size, options))
         if options.only in "DNS":
-            measure_names(size // 10, options.rounds)
+            rows.update(measure_names(size, options))
+    titles = [f"nbthread {options.threads}, {options.rounds} rounds", "Buoy, large", "small, to HAProxy",
+              "large, to HAProxy", "noise", "growth", *(["before, small", "before, large"] if options.before else [])]
+    print(f"| {' | '.join(titles)} |\n{'| --- ' * len(titles)}|")
+    for title in sizes[0]:
+        report(title, sizes[0][title], sizes[1][title])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser("./buoy bench control", description=__doc__)
     parser.add_argument("-r", "--rounds", type=int, default=5)
+    parser.add_argument("--threads", type=int, default=1)
+    parser.add_argument("--before", type=os.path.abspath, metavar="PROGRAM", help="another Buoy to compare with")
     parser.add_argument("--only", default="", metavar="TEXT", help="the rows whose title has this")
     options = parser.parse_args()
     if os.geteuid() or options.rounds < 1 or not any(options.only in title for title in [*ACTIONS, "DNS"]):

@@ -8,7 +8,7 @@
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
 #   run.sh large [--before PROGRAM] [--only TEXT] …                           large maps, many certificates and servers
 #   run.sh costs [--before PROGRAM] [CASE…]                                   rest, applies and checks, beside the last release
-#   run.sh control [--rounds N] [--only TEXT]                                 listings, pages, changes and DNS beside HAProxy 3.4
+#   run.sh control [--rounds N] [--only TEXT] [--threads N] [--before PROGRAM] listings, pages, changes and DNS beside HAProxy 3.4
 #   run.sh active                                                             a request's cost with 1 to 8 active nodes
 #   run.sh blocks                                                             CPU time of a request with 100,000 blocks
 #   run.sh history                                                            buoy traffic with a large site's full history
