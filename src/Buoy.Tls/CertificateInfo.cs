@@ -114,7 +114,7 @@ public sealed class CertificateInfo
     /// <summary>Whether its basic constraints let it issue certificates.</summary>
     internal bool IsAuthority { get; }
 
-    public byte[] Sha1 => SHA1.HashData(Der);
+    public byte[] Sha1 => field ??= SHA1.HashData(Der);
 
     /// <summary>Formats a distinguished name on one line, such as <c>/C=NL/CN=user one</c>.</summary>
     public static string OnOneLine(IEnumerable<NamePart> name) =>

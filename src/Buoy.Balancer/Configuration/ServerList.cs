@@ -5,17 +5,25 @@ namespace Buoy.Balancer.Configuration;
 
 /// <summary>
 /// An ordered list of the servers of one backend, or of all. The runtime API adds and deletes servers (management
-/// manual 9.3 <c>add server</c>). Every change replaces the whole array, so a shard that iterates over it sees a
-/// consistent state without a lock. Only the control thread changes it.
+/// manual 9.3 <c>add server</c>). No change moves a server within an array, so a shard that iterates over one sees
+/// a consistent state without a lock. Only the control thread changes it.
 /// </summary>
 [CollectionBuilder(typeof(ServerList), nameof(Create))]
-public sealed class ServerList(IEnumerable<ServerConfig> servers) : IReadOnlyList<ServerConfig>
+public sealed class ServerList : IReadOnlyList<ServerConfig>
 {
-    private volatile ServerConfig[] _items = [.. servers];
+    /// <summary>The array of <see cref="_used"/>, which spares the indexer a step. It may have spare room.</summary>
+    private volatile ServerConfig[] _items;
+    private volatile Part _used;
     private int _version;
 
+    public ServerList(IEnumerable<ServerConfig> servers)
+    {
+        _items = [.. servers];
+        _used = new(_items);
+    }
+
     /// <inheritdoc/>
-    public int Count => _items.Length;
+    public int Count => _used.Servers.Count;
 
     /// <summary>A counter that is incremented by every change.</summary>
     public int Version => Volatile.Read(ref _version);
@@ -24,7 +32,7 @@ public sealed class ServerList(IEnumerable<ServerConfig> servers) : IReadOnlyLis
     public ServerConfig this[int index] => _items[index];
 
     /// <summary>A snapshot of the servers, for a loop that must not allocate.</summary>
-    internal ReadOnlySpan<ServerConfig> Span => _items;
+    internal ReadOnlySpan<ServerConfig> Span => _used.Servers;
 
     /// <summary>For collection expressions.</summary>
     public static ServerList Create(ReadOnlySpan<ServerConfig> servers) => new(servers.ToArray());
@@ -36,24 +44,37 @@ public sealed class ServerList(IEnumerable<ServerConfig> servers) : IReadOnlyLis
     public static implicit operator ServerList(ServerConfig[] servers) => new(servers);
 
     /// <inheritdoc/>
-    public IEnumerator<ServerConfig> GetEnumerator() => ((IEnumerable<ServerConfig>)_items).GetEnumerator();
+    public IEnumerator<ServerConfig> GetEnumerator() => _used.Servers.GetEnumerator();
 
     /// <inheritdoc/>
-    IEnumerator IEnumerable.GetEnumerator() => _items.GetEnumerator();
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    internal void Add(ServerConfig server) => Replace([.. _items, server]);
+    internal void Add(ServerConfig server) => Put(Count, server);
 
-    internal void Remove(ServerConfig server) => Replace([.. _items.Where(s => s != server)]);
+    internal void Remove(ServerConfig server) => Replace(_used.Servers.Where(s => s != server).ToArray());
 
     /// <summary>
     /// Appends a server if the index is the list's length, and otherwise replaces the deleted server at that index.
     /// </summary>
-    internal void Put(int index, ServerConfig server) =>
-        Replace(index == _items.Length ? [.. _items, server] : [.. _items[..index], server, .. _items[(index + 1)..]]);
-
-    private void Replace(ServerConfig[] items)
+    internal void Put(int index, ServerConfig server)
     {
-        _items = items;
+        var items = _items;
+        if (index == items.Length)
+        {
+            Array.Resize(ref items, index + (index / 8) + 1);
+        }
+
+        Volatile.Write(ref items[index], server);
+        Replace(new(items, 0, Math.Max(Count, index + 1)));
+    }
+
+    private void Replace(ArraySegment<ServerConfig> servers)
+    {
+        _items = servers.Array!;
+        _used = new(servers);
         Volatile.Write(ref _version, _version + 1);
     }
+
+    /// <summary>An object, so that the array and the count are read together.</summary>
+    private sealed record Part(ArraySegment<ServerConfig> Servers);
 }

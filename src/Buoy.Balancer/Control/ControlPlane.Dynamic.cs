@@ -115,7 +115,9 @@ public sealed partial class ControlPlane
         _checker.Remove(s);
         Resolved.Remove(s);
         s.Tracked?.Trackers.Remove(s);
-        _servers.Remove(s);
+
+        // Servers that come and go are at the end.
+        _servers.RemoveAt(_servers.LastIndexOf(s));
         s.Backend.Servers = s.Backend.Servers.FindAll(other => other != s);
         s.Backend.Config.Servers.Remove(s.Config);
         _changedBackends.Add(s.Backend.Config.Index);

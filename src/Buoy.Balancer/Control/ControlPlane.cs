@@ -526,11 +526,7 @@ public sealed partial class ControlPlane : IDisposable
         Statistics.Tick(now);
         State.Rates.Tick(now);
         Info.Tick(now);
-        foreach (var s in _servers)
-        {
-            _operations.OnTick(s, now);
-        }
-
+        _operations.OnTick(now);
         Flush();
     }
 
@@ -542,7 +538,7 @@ public sealed partial class ControlPlane : IDisposable
         CompleteLookups(r);
         Resolved.Apply(r, EventLoop.Now);
 
-        // Both calls below visit all servers, so they run only once for all DNS responses of one loop iteration.
+        // The shards are woken only once for all DNS responses of one loop iteration.
         _afterReplies ??= _loop.Schedule(0, () =>
         {
             _afterReplies = null;

@@ -16,6 +16,9 @@ public sealed partial class ServerOperations(
 {
     private const int Emergency = 0, Alert = 1, Notice = 5, Info = 6;
 
+    /// <summary>The servers that were in their slow start when their slot was last filled.</summary>
+    private readonly HashSet<ServerRuntime> _starting = [];
+
     /// <summary>Raised when a server whose name had no address has got one.</summary>
     internal event Action<ServerRuntime>? Resolved;
 
@@ -106,12 +109,16 @@ public sealed partial class ServerOperations(
     }
 
     /// <summary>Advances a server's slowstart.</summary>
-    public void OnTick(ServerRuntime s, long now)
+    public void OnTick(long now)
     {
-        if (s.Health.State == OperationalState.Starting)
+        _starting.RemoveWhere(static s => s.Health.State != OperationalState.Starting);
+        foreach (var s in _starting.OrderBy(static s => s.Config.Index).ToList())
         {
-            Apply(s, s.Health.OnTick(now), "", now);
-            Publish(s, now);
+            if (s.Health.State == OperationalState.Starting)
+            {
+                Apply(s, s.Health.OnTick(now), "", now);
+                Publish(s, now);
+            }
         }
     }
 
@@ -215,6 +222,7 @@ public sealed partial class ServerOperations(
         slot.HasEndedSessions &= s.Health.InMaintenance || s.Health.State == OperationalState.Stopped;
         if (s.Health is { State: OperationalState.Starting, SlowStart: > 0 })
         {
+            _starting.Add(s);
             slot.Withheld = (int)Math.Clamp(1000 - (1000 * (now - s.Health.LastChange) / s.Health.SlowStart), 0, 1000);
         }
         else

@@ -19,6 +19,14 @@ public static class ByteText
     /// <summary>Writes the bytes of a text; returns how many there are.</summary>
     public static int Bytes(ReadOnlySpan<char> text, Span<byte> into) => Encoding.Latin1.GetBytes(text, into);
 
+    /// <summary>Appends the text of these bytes, and makes no string of a short one.</summary>
+    public static StringBuilder AppendBytes(this StringBuilder text, ReadOnlySpan<byte> bytes)
+    {
+        const int Short = 128;
+        var room = bytes.Length <= Short ? stackalloc char[Short] : new char[bytes.Length];
+        return text.Append(room[..Encoding.Latin1.GetChars(bytes, room)]);
+    }
+
     /// <summary>Converts ordinary text to a string with one character for each of its UTF-8 bytes.</summary>
     public static string FromSystem(string text)
     {

@@ -230,7 +230,12 @@ public sealed unsafe class Counters : IDisposable
     {
         for (int s = 0; s < Shards; s++)
         {
-            Volatile.Write(ref Block(s, entity)[(int)counter], 0);
+            // A write would make the page of an unused server resident.
+            ref long cell = ref Block(s, entity)[(int)counter];
+            if (Volatile.Read(ref cell) != 0)
+            {
+                Volatile.Write(ref cell, 0);
+            }
         }
     }
 

@@ -16,6 +16,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     private readonly FrequencyCounter _connections = new(), _sessions = new(), _bytes = new();
     private readonly FrequencyCounter _handshakes = new(), _agreements = new();
     private readonly FrequencyCounter _compressedIn = new(), _compressedOut = new(), _processor = new();
+    private readonly ProxyConfig[] _frontends = [.. state.Config.Proxies.Where(static p => p.HasFrontend)];
     private readonly long _begun = EventLoop.Now;
     private readonly long _bootMs = EventLoop.Now - state.Config.LoadBegunAt;
     private readonly long _startTime = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
@@ -198,10 +199,9 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
         Number(73, "MaxconnReached", "MCP", Sum(Counter.MaxConnReached), "Times that the global maxconn was reached");
         Number(74, "BootTime_ms", "MDP", _bootMs, "Time that the start took");
         Absent("MGP", 75, "Niced_tasks");
-        Number(76, "CurrStreams", "MGP", state.Config.Proxies.Sum(
-            p => state.Counters.Sum(state.Counters.Backend(p.Index), Counter.SessionsCurrent)),
+        Number(76, "CurrStreams", "MGP", StreamsInBackends(),
             "Requests and TCP sessions that are in a backend now", "u64");
-        Number(77, "CumStreams", "MGP", at.ControlSessions + state.Config.Proxies.Sum(p => state.Counters.Sum(
+        Number(77, "CumStreams", "MGP", at.ControlSessions + _frontends.Sum(p => state.Counters.Sum(
             state.Counters.Frontend(p.Index), p.Mode == ProxyMode.Http ? Counter.Requests : Counter.SessionsTotal)),
             "Requests and TCP sessions since the start", "u64");
         Absent("MGP", 78, "BlockedTrafficWarnings");
@@ -249,13 +249,25 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     private long TlsConnections => state.Config.Binds.Where(static b => b.Tls is { IsOn: true })
         .Sum(b => state.Counters.Sum(state.Counters.Bind(b.Index), Counter.SessionsCurrent));
 
+    private long StreamsInBackends()
+    {
+        long sum = 0;
+        int proxies = state.Config.Proxies.Count;
+        for (int p = 0; p < proxies; p++)
+        {
+            sum += state.Counters.Sum(state.Counters.Backend(p), Counter.SessionsCurrent);
+        }
+
+        return sum;
+    }
+
     /// <summary>Sums a counter over the frontend sides of all proxies.</summary>
     internal long Sum(Counter counter)
     {
         long sum = 0;
-        for (int p = 0; p < state.Config.Proxies.Count; p++)
+        foreach (var p in _frontends)
         {
-            sum += state.Counters.Sum(state.Counters.Frontend(p), counter);
+            sum += state.Counters.Sum(state.Counters.Frontend(p.Index), counter);
         }
 
         return sum;

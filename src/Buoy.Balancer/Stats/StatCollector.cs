@@ -83,12 +83,13 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         var c = state.Counters;
         foreach (var p in proxies)
         {
-            int fe = c.Frontend(p.Config.Index), be = c.Backend(p.Config.Index);
-            p.FrontendSessionsMax = Largest(p.FrontendSessionsMax, fe);
+            if (p.Config.HasFrontend)
+            {
+                TickFrontend(p, now);
+            }
+
+            int be = c.Backend(p.Config.Index);
             p.BackendSessionsMax = Largest(p.BackendSessionsMax, be);
-            p.FrontendRate.Tick(c.Sum(fe, Counter.SessionsTotal), now);
-            p.ConnectionRate.Tick(c.Sum(fe, Counter.ConnectionsTotal), now);
-            p.RequestRate.Tick(c.Sum(fe, Counter.Requests), now);
             p.BackendRate.Tick(c.Sum(be, Counter.SessionsTotal), now);
             if (HasLongBeenQuiet(p))
             {
@@ -103,6 +104,16 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         }
 
         _tickedAt = now;
+    }
+
+    private void TickFrontend(ProxyRuntime p, long now)
+    {
+        var c = state.Counters;
+        int e = c.Frontend(p.Config.Index);
+        p.FrontendSessionsMax = Largest(p.FrontendSessionsMax, e);
+        p.FrontendRate.Tick(c.Sum(e, Counter.SessionsTotal), now);
+        p.ConnectionRate.Tick(c.Sum(e, Counter.ConnectionsTotal), now);
+        p.RequestRate.Tick(c.Sum(e, Counter.Requests), now);
     }
 
     /// <summary>Such a backend's servers have the rate 0 already, so a tick would change nothing.</summary>

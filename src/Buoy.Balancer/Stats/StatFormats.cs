@@ -49,6 +49,10 @@ public static class StatFormats
         s.Append('}');
     }
 
+    /// <summary>Most counters have one digit, for which the general formatter takes several times as long.</summary>
+    internal static StringBuilder AppendCount(this StringBuilder s, long number) =>
+        number is >= 0 and <= 9 ? s.Append((char)('0' + number)) : s.Append(number);
+
     private static string[] Heads(Func<StatField, int, string> head) => [.. StatFields.All.Select(head)];
 
     private static string JsonHead(int position, string name, string tags, string type) =>
@@ -67,7 +71,7 @@ public static class StatFormats
 
             if (r.NumberAt(i) is { } number)
             {
-                s.Append(number);
+                s.AppendCount(number);
             }
             else if (r[i] is { } text)
             {

@@ -52,7 +52,7 @@ public sealed class StatRow
 
     /// <summary>Appends a column as it is, and makes no string of a number.</summary>
     public StringBuilder AppendTo(StringBuilder text, int position) =>
-        NumberAt(position) is { } number ? text.Append(number) : text.Append(_texts[position]);
+        NumberAt(position) is { } number ? text.AppendCount(number) : text.Append(_texts[position]);
 
     /// <summary>Empties the row, and makes it that of another object.</summary>
     internal void Begin(StatObject type, ProxyConfig proxy, int id, bool isChecked)

@@ -106,7 +106,7 @@ internal struct StatTooltips(StringBuilder s, StatRow r)
         {
             if (Line(title, most) is not null)
             {
-                s.Append(" / ").Append(r.Number(average) ?? 0).Append(" ms");
+                s.Append(" / ").AppendCount(r.Number(average) ?? 0).Append(" ms");
             }
         }
     }
@@ -133,7 +133,7 @@ internal struct StatTooltips(StringBuilder s, StatRow r)
             return null;
         }
 
-        NextLine().Append(title).Append(": ").Append(number);
+        NextLine().Append(title).Append(": ").AppendCount(number);
         return number;
     }
 

@@ -144,7 +144,7 @@ internal static class StatsTable
             (Column.Lastsess or Column.Downtime, long seconds) => Ago(s, seconds),
             (Column.Act or Column.Bck, long flag) when r.Type == StatObject.Server => s.Append(flag == 1 ? 'Y' : '-'),
             (Column.Throttle, long percent) => s.Append(percent).Append('%'),
-            (_, long number) => s.Append(number),
+            (_, long number) => s.AppendCount(number),
         };
 
     private static StringBuilder Status(StringBuilder s, StatRow r)

@@ -10,14 +10,13 @@ internal sealed class SortedKeys
 {
     private const int RunLength = 4096;
     private readonly ArrayBufferWriter<byte> _bytes = new();
-    private readonly List<Range> _keys = [];
-    private readonly PriorityQueue<Run, ReadOnlyMemory<byte>> _runs =
-        new(Comparer<ReadOnlyMemory<byte>>.Create(static (a, b) => a.Span.SequenceCompareTo(b.Span)));
+    private readonly List<(int Start, int Length)> _keys = [];
+    private readonly PriorityQueue<Run, Key> _runs = new();
 
     /// <summary>Adds a key. It only copies the bytes, so the caller may hold a lock.</summary>
     public void Add(ReadOnlySpan<byte> key)
     {
-        _keys.Add(_bytes.WrittenCount..(_bytes.WrittenCount + key.Length));
+        _keys.Add((_bytes.WrittenCount, key.Length));
         _bytes.Write(key);
     }
 
@@ -34,34 +33,46 @@ internal sealed class SortedKeys
     public IEnumerable<ReadOnlyMemory<byte>> Drain()
     {
         EndRun();
-        ReadOnlyMemory<byte>? previous = null;
-        while (_runs.TryDequeue(out var run, out var key))
+        Key? previous = null;
+        while (_runs.TryPeek(out var run, out var key))
         {
-            Enqueue(run with { At = run.At + 1 });
-            if (previous?.Span.SequenceEqual(key.Span) != true)
+            _ = ++run.At < run.Keys.Length ? _runs.DequeueEnqueue(run, run.Keys[run.At]) : _runs.Dequeue();
+            if (previous?.CompareTo(key) != 0)
             {
                 previous = key;
-                yield return key;
+                yield return key.Memory;
             }
         }
     }
 
     private void EndRun()
     {
+        if (_keys.Count == 0)
+        {
+            return;
+        }
+
         byte[] bytes = _bytes.WrittenSpan.ToArray();
-        _keys.Sort((a, b) => bytes.AsSpan(a).SequenceCompareTo(bytes.AsSpan(b)));
-        Enqueue(new Run(bytes, [.. _keys], 0));
+        Key[] keys = [.. _keys.Select(key => new Key(bytes, key.Start, key.Length))];
+        Array.Sort(keys);
+        _runs.Enqueue(new Run(keys), keys[0]);
         _bytes.ResetWrittenCount();
         _keys.Clear();
     }
 
-    private void Enqueue(Run run)
+    private sealed class Run(Key[] keys)
     {
-        if (run.At < run.Keys.Length)
-        {
-            _runs.Enqueue(run, run.Bytes.AsMemory(run.Keys[run.At]));
-        }
+        public Key[] Keys => keys;
+
+        public int At { get; set; }
     }
 
-    private readonly record struct Run(byte[] Bytes, Range[] Keys, int At);
+    private readonly struct Key(byte[] bytes, int start, int length) : IComparable<Key>
+    {
+        public ReadOnlyMemory<byte> Memory => new(bytes, start, length);
+
+        private ReadOnlySpan<byte> Span => new(bytes, start, length);
+
+        public int CompareTo(Key other) => Span.SequenceCompareTo(other.Span);
+    }
 }

@@ -102,6 +102,11 @@ internal static unsafe class StickKeys
     /// </summary>
     private static string Escaped(ReadOnlySpan<byte> key)
     {
+        if (!key.ContainsAnyExceptInRange((byte)'!', (byte)'~') && !key.ContainsAny((byte)'=', (byte)'\\'))
+        {
+            return Encoding.ASCII.GetString(key);
+        }
+
         var s = new StringBuilder(key.Length);
         foreach (byte b in key)
         {

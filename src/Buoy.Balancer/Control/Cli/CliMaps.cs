@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Expressions.Patterns;
@@ -41,10 +42,15 @@ internal static class CliMaps
 
     private static void AppendElement(StringBuilder text, PatternElement element)
     {
-        text.Append(CultureInfo.InvariantCulture, $"0x{element.Order:x12} {element.Pattern}");
-        if (element.Sample is { } value)
+        // The twelve digits of an id. A format with a width takes several times as long.
+        Span<byte> id = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(id, element.Order);
+        Span<char> digits = stackalloc char[12];
+        _ = Convert.TryToHexStringLower(id[2..], digits, out _);
+        text.Append("0x").Append(digits).Append(' ').AppendBytes(element.Key);
+        if (element.WrittenValue is { } value)
         {
-            text.Append(' ').Append(value);
+            text.Append(' ').AppendBytes(value);
         }
 
         text.Append('\n');

@@ -7,6 +7,31 @@ public static class CliParser
 {
     private const int MaxPattern = 7;
 
+    private static readonly byte[][] Edits =
+    [
+        .. new[] { "set weight ", "set map ", "add map ", "del map ", "add acl ", "del acl " }
+            .Select(Encoding.ASCII.GetBytes),
+    ];
+
+    /// <summary>Whether the input is one command that neither reads a counter nor logs one.</summary>
+    public static bool OnlyEditsListOrWeight(ReadOnlySpan<byte> input)
+    {
+        if (input.IndexOfAny(";\n"u8) != input.Length - 1)
+        {
+            return false;
+        }
+
+        foreach (byte[] edit in Edits)
+        {
+            if (input.StartsWith(edit))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>
     /// If the line ends in <c>&lt;&lt;</c> or <c>&lt;&lt;PATTERN</c>, returns its commands and the line that will end
     /// the payload. Otherwise returns null. Clients often send an empty line after the pattern, which is not a command.

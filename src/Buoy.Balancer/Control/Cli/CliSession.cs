@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using System.Text;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Links;
@@ -231,6 +232,11 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 
         _inputEnded = Stream.HasEnded;
         Touch();
+        if (CliParser.OnlyEditsListOrWeight(CollectionsMarshal.AsSpan(_input)))
+        {
+            Work(new StringBuilder());
+            return;
+        }
 
         // Wait for one iteration of each shard's event loop, so that the counters which the next command reads include
         // all traffic that clients have already seen.
@@ -270,7 +276,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             }
 
             int length = at < 0 ? _input.Count : at;
-            string line = ByteText.Of([.. _input[..length]]).TrimEnd('\r');
+            string line = ByteText.Of(CollectionsMarshal.AsSpan(_input)[..length]).TrimEnd('\r');
             _input.RemoveRange(0, at < 0 ? length : length + 1);
             if (line.StartsWith(LevelPrefix, StringComparison.Ordinal))
             {

@@ -222,7 +222,7 @@ internal static class CliSet
             [Counter.SessionsCurrent, Counter.QueueCurrent, Counter.IdleConnections, Counter.LastSession,
                 Counter.Http3ConnectionsOpen,
                 Counter.Count];
-        var chosen = all ? Enum.GetValues<Counter>().Except(gauges) : maxima;
+        Counter[] chosen = all ? [.. Enum.GetValues<Counter>().Except(gauges)] : maxima;
         var entities = c.Plane.Proxies.SelectMany(p => (int[])[k.Frontend(p.Config.Index), k.Backend(p.Config.Index)])
             .Concat(c.Plane.Servers.Select(s => k.Server(s.Config.Index)))
             .Concat(c.Plane.State.Config.Binds.Select(b => k.Bind(b.Index)));

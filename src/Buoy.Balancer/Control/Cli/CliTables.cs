@@ -188,9 +188,9 @@ internal static class CliTables
     {
         long left = e.Expires == long.MaxValue ? 0 : Math.Max(0, e.Expires - now);
         uint name = Engine.Balance.Hashes.Crc32(e.Key);
-        s.Append(CultureInfo.InvariantCulture,
-            $"0x{name:x}: key={StickKeys.Show(table.Config.Type, e.Key)} use={e.Users} exp={left}");
-        s.Append(CultureInfo.InvariantCulture, $" shard={table.Shards?.Of(e.Key) ?? 0}");
+        s.Append(CultureInfo.InvariantCulture, $"0x{name:x}: key=").Append(StickKeys.Show(table.Config.Type, e.Key));
+        s.Append(" use=").Append(e.Users).Append(" exp=").Append(left);
+        s.Append(" shard=").Append(table.Shards?.Of(e.Key) ?? 0);
         foreach (var store in table.Stores)
         {
             for (int i = 0; i < store.Count; i++)
@@ -198,7 +198,7 @@ internal static class CliTables
                 s.Append(' ').Append(NameOf(store.Type, i));
                 if (store.Type.IsRate())
                 {
-                    s.Append(CultureInfo.InvariantCulture, $"({store.Period})");
+                    s.Append('(').Append(store.Period).Append(')');
                 }
 
                 _ = table.Layout.Read(e, store.Type, i, now, out long value);
@@ -209,7 +209,7 @@ internal static class CliTables
                 }
                 else
                 {
-                    s.Append(CultureInfo.InvariantCulture, $"{value}");
+                    s.Append(value);
                 }
             }
         }

@@ -62,13 +62,11 @@ internal sealed class HashRing
     }
 
     /// <summary><c>hash-key</c>: the server's ID, or a negative hash of its address.</summary>
-    public static unsafe int KeyOf(ServerConfig server, ServerSlot slot)
-    {
-        if (server.HashKey == "id" || slot.Family == ServerTable.UnixFamily)
-        {
-            return server.Id;
-        }
+    public static int KeyOf(ServerConfig server, in ServerSlot slot) =>
+        server.HashKey == "id" || slot.Family == ServerTable.UnixFamily ? server.Id : KeyOfAddress(server, slot);
 
+    private static unsafe int KeyOfAddress(ServerConfig server, ServerSlot slot)
+    {
         uint address = Hashes.Crc32(new(slot.Address, slot.Family == DataSyscalls.AF_INET ? 4 : 16));
         return (int)Hashes.Avalanche(address + (server.HashKey == "addr" ? 0 : (uint)slot.Port)) | int.MinValue;
     }

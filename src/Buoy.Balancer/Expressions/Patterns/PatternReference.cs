@@ -377,7 +377,7 @@ internal sealed class PatternReference(string file, SourcePlace place)
         lock (_lock)
         {
             uint number = generation ?? _current.Number;
-            return [.. _elements.Where(e => !e.Deleted && e.Generation == number)];
+            return _elements.FindAll(e => !e.Deleted && e.Generation == number);
         }
     }
 
