@@ -100,12 +100,15 @@ public sealed class BalancerContext
             return [];
         }
 
-        return [
-                .. Balancer.ReloadWarnings.OfPorts(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output),
-                .. Balancer.CertificateWarnings.Of(Processes.GetValueOrDefault(NameOf(resource))?.Inventory, output,
-                    DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
-                .. Balancer.ReloadWarnings.OfState(Hub[NameOf(resource)], ServerStateOverride.OutIn(Hub)),
-            ];
+        var running = Processes.GetValueOrDefault(NameOf(resource))?.Inventory;
+        var held = ServerStateOverride.OutIn(Hub).ToList();
+        return
+        [
+            .. Balancer.ReloadWarnings.OfPorts(running, output),
+            .. Balancer.CertificateWarnings.Of(running, output, DateTimeOffset.UtcNow.ToUnixTimeSeconds()),
+            .. Balancer.ReloadWarnings.OfState(Hub[NameOf(resource)], held),
+            .. Balancer.ReloadWarnings.OfReturningServers(running, output, held),
+        ];
     }
 
     /// <summary>Sends <see cref="Probes"/> to each process whose copy is out of date.</summary>

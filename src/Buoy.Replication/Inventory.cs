@@ -31,7 +31,16 @@ public enum ExpiringPart : byte
 /// Whether a state from the socket outlasts a reload. It does not if the line has <c>disabled</c>, or DNS decides which
 /// machine the server is.
 /// </param>
-public readonly record struct ServerLine(string Name, ulong Digest, bool KeepsState);
+public readonly record struct ServerLine(string Name, ulong Digest, bool KeepsState)
+{
+    /// <summary>Names the file into which the check before a start writes the <see cref="Text"/> of each.</summary>
+    public const string Variable = "BUOY_SERVER_LIST";
+
+    public string Text => $"{Start}{Digest:x}";
+
+    /// <summary>The part of <see cref="Text"/> that an edit of the line keeps.</summary>
+    public string Start => $"server: {Name} ";
+}
 
 /// <summary>What a balancer offers to clients. It reports that at the start, and after a change.</summary>
 /// <param name="Paused">The frontends that a runtime command keeps from accepting clients.</param>

@@ -31,4 +31,15 @@ public sealed class ReloadWarningTests
         Assert.EndsWith("too: the changes of site.pem",
             Assert.Single(ReloadWarnings.OfState(journal, new ServerStateOverride("w/b", "drain", 1))));
     }
+
+    [Fact]
+    public void ServerThatIsOut_IsNamed_IfItsLineChanges()
+    {
+        string[] names = ["w/same", "w/changed", "w/removed", "w/changed-but-in"];
+        Inventory running = new([], [], []) { Servers = [.. names.Select(static n => new ServerLine(n, 1, true))] };
+        ServerLine[] next = [new(names[3], 2, true), new(names[0], 1, true), new(names[1], 2, true)];
+        var held = names[..3].Select(static name => new ServerStateOverride(name, "maint", 1));
+        var warnings = ReloadWarnings.OfReturningServers(running, next.Select(static line => line.Text), held);
+        Assert.EndsWith("buoy server maint w/changed", Assert.Single(warnings));
+    }
 }

@@ -48,6 +48,21 @@ public static class ReloadWarnings
             select $"port {port.Port} {loss}", "more ports change");
     }
 
+    /// <summary>Names the servers that are out, and that the checked files bring back by another line.</summary>
+    public static List<string> OfReturningServers(
+        Inventory? running, IEnumerable<string> output, IEnumerable<ServerStateOverride> held)
+    {
+        var names = held.Select(static server => server.Name).ToHashSet();
+        return Limited(MaxNamed,
+            from line in running?.Servers ?? []
+            where names.Contains(line.Name)
+            let start = line.Start
+            where output.FirstOrDefault(l => l.StartsWith(start, StringComparison.Ordinal)) is { } next
+                && next != line.Text
+            select $"{line.Name} was taken out, and a change of its line ends that. To take it out again: "
+                + $"buoy server maint {line.Name}", "more servers come back");
+    }
+
     /// <param name="held">The servers that stay out, however they were taken out.</param>
     public static List<string> OfState(Journal journal, params IEnumerable<ServerStateOverride> held)
     {

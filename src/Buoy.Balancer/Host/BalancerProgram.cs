@@ -223,6 +223,7 @@ public static class BalancerProgram
             if (StartCheck.Wanted)
             {
                 output.WriteLine(Control.Replication.InventoryReporter.PortsOf(config));
+                Control.Replication.InventoryReporter.WriteLinesIfAsked(config);
                 Control.Replication.TlsOffers.WriteIfAsked(config);
             }
 

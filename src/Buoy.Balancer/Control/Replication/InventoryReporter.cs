@@ -40,6 +40,23 @@ internal sealed class InventoryReporter(ControlPlane plane)
                $"{config.Proxies[server.Proxy].Name}/{server.Name}", server.LineDigest, !server.Disabled && !isDnsSlot),
     ];
 
+    public static void WriteLinesIfAsked(BalancerConfig config)
+    {
+        if (Environment.GetEnvironmentVariable(ServerLine.Variable) is not { Length: > 0 } path)
+        {
+            return;
+        }
+
+        try
+        {
+            File.WriteAllLines(path, LinesOf(config).Select(static line => line.Text));
+        }
+        catch (IOException)
+        {
+            // The list only serves a warning, and a full disk must not fail the check.
+        }
+    }
+
     /// <summary>Called when a new daemon has connected, which needs the whole inventory again.</summary>
     public void Restart() => _sent = null;
 

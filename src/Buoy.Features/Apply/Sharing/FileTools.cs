@@ -52,8 +52,10 @@ internal sealed class FileTools(string runDirectory)
     public CheckResult CheckStart(BalancerSetup setup, string tree, string? served, CheckTerms terms)
     {
         string offers = Path.Combine(runDirectory, "certificates.list");
+        string servers = Path.Combine(runDirectory, "servers.list");
         List<string> variables =
         [
+            $"{ServerLine.Variable}={servers}",
             "BUOY_CHECK_START=1", $"{TlsOffer.Variable}={offers}", $"{ReferencedFiles.StagingVariable}={tree}",
             $"{DamagedPemSetting.Variable}={(terms.IsStrict ? DamagedPemSetting.Refuse : DamagedPemSetting.Accept)}",
         ];
@@ -68,7 +70,14 @@ internal sealed class FileTools(string runDirectory)
         }
 
         File.Delete(offers);
+        File.Delete(servers);
         var result = RunCheck(setup, [.. variables]);
+        if (File.Exists(servers))
+        {
+            result = result with { Lines = [.. result.Lines, .. File.ReadLines(servers)] };
+            File.Delete(servers);
+        }
+
         if (File.Exists(offers))
         {
             result = result with { Lines = [.. result.Lines, TlsOffer.LineOf(File.ReadAllBytes(offers))] };
