@@ -42,6 +42,7 @@ BENCHMARKS = {
     "table": Benchmark("table", threads="1 and 2 threads"),
     "large": Benchmark("large", BY_KERNEL, "2 threads"),
     "costs": Benchmark("costs", BY_KERNEL, "2 threads"),
+    "control": Benchmark("control"),
     "splice-cost": Benchmark("splice-cost --seconds 1"),
     "extensions": Benchmark("extensions"),
     "http3": Benchmark("http3"),

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Terminal;
 
@@ -23,6 +24,11 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
     public void Run(ApplyRequest request)
     {
         request = request with { User = User };
+        if (request is { IsUndo: true, NeedsConsent: true, IsForced: false, IsDryRun: false } && Ask is not null)
+        {
+            ConfirmOlderChange(request.Resource);
+        }
+
         var end = Follow(request);
         if (end.MayRetry)
         {
@@ -33,14 +39,38 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
 
         while (end.Question is { } question && Ask is not null)
         {
-            bool agrees = Ask("Apply this change? [y/N] ")?.Trim().ToLowerInvariant() is "y" or "yes";
-            end = agrees ? Follow(request with { Consent = question }) : new("nothing was changed");
+            end = Agrees("Apply this change?") ? Follow(request with { Consent = question }) : new(ApplyTexts.Unchanged);
         }
 
         HasDownBackend = end.HasDownBackend;
         if (end.Error is { } error)
         {
             throw new CibException(ControlStatus.Error, TerminalSecrets.ForErrors(error));
+        }
+    }
+
+    private bool Agrees(string question) => Ask!($"{question} [y/N] ")?.Trim().ToLowerInvariant() is "y" or "yes";
+
+    /// <summary>An operator who has just reloaded a wrong list means that, and would lose an older change.</summary>
+    private void ConfirmOlderChange(string? resource)
+    {
+        var reports = daemon.Membership().Sharing?.Revisions ?? [];
+        if (reports.Where(report => resource is null || report.Resource == resource).ToList() is not [var only])
+        {
+            return;
+        }
+
+        var list = new RevisionList(only.Revisions);
+        if (list.LastChange is not { } undone || list.DataAfter(undone) is null)
+        {
+            return;
+        }
+
+        string files = string.Join(", ", undone.Changed ?? []);
+        output.Write(ApplyTexts.Undoes(undone, list));
+        if (!Agrees($"Take back the change of {files} from {undone.At.ToLocalTime():yyyy-MM-dd HH:mm}?"))
+        {
+            throw new CibException(ControlStatus.Error, ApplyTexts.Unchanged);
         }
     }
 

@@ -220,10 +220,22 @@ def test_undo_keeps_later_lists(start):
         b.write("v.map", f"k {version}\n")
         b.buoy("reload")
     assert [r["number"] for r in revisions(a)] == [1, 2, 25, 26, 27]
+    status, said = a.attempt("echo n | script -qec 'buoy apply --undo' /dev/null")
+    assert status == 1 and "buoy apply --revision 26" in said and "Take back the change of" in said, said
+    all_serve(pair, "1 25")
     for version in 0, 1:
         a.buoy("apply", "--undo")
         all_serve(pair, f"{version} 25")
         assert b.read("haproxy.cfg") == config(version)
+
+
+def test_commit_names_the_server_that_it_brings_back(start):
+    a = start(site()).active
+    a.buoy("server", "maint", "web/a", "--force")
+    a.write("haproxy.cfg", config(1))
+    assert "was taken out" not in a.attempt("buoy apply --yes")[1]
+    a.write("haproxy.cfg", config(1).replace("inter 200", "inter 300"))
+    assert "web/a was taken out, and a change of its line ends that" in a.attempt("buoy apply --yes")[1]
 
 
 def test_change_in_file_and_socket_outlasts_a_cold_start(start):

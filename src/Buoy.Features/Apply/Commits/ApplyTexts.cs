@@ -46,7 +46,7 @@ internal static class ApplyTexts
         + "buoy diff shows how; replace it with --force";
 
     public static string EarlierRelease(IEnumerable<string> nodes) =>
-        $"{Names(nodes)} runs an earlier release; finish the upgrade first";
+        $"{Names(nodes)} {(nodes.Count() > 1 ? "run" : "runs")} an earlier release; finish the upgrade first";
 
     public static string Skipped(IReadOnlyList<string> paths) =>
         $"the edit of {Name(paths)} is skipped, because it was refused or taken back. buoy apply tries it again";
@@ -65,9 +65,13 @@ internal static class ApplyTexts
 
     public static string Undoes(Revision undone, RevisionList list)
     {
-        string later = list.All.Any(other => other.Id > undone.Id && other.IsData && !other.WentBack)
-            ? ", and keeps later lists and certificates" : "";
-        return $"This takes revision {undone.Number} back{later}.\n";
+        if (list.Before(list.DataAfter(undone)) is not { } beforeData)
+        {
+            return $"This takes revision {undone.Number} back.\n";
+        }
+
+        return $"This takes revision {undone.Number} back, and keeps later lists and certificates.\n"
+            + $"To take back only the last of those: buoy apply --revision {beforeData.Number}\n";
     }
 
     public static string NoWayBack(ApplyFailure failure) => Lines(

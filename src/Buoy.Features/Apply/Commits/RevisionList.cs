@@ -46,6 +46,10 @@ internal sealed class RevisionList
     public static string NotKept(Revision revision) => $"the files of revision {revision.Number} were not kept: they "
         + "were too large, or had been edited before the daemon could read them. buoy revisions lists the others";
 
+    /// <summary>Returns the last change of only lists and certificates that came after that one and stayed.</summary>
+    public Revision? DataAfter(Revision revision) =>
+        _all.FindLast(other => other.Id > revision.Id && other is { IsData: true, WentBack: false });
+
     public Revision? Find(int number) => _all.Find(revision => revision.Number == number);
 
     public string Unknown(int number)
