@@ -16,13 +16,16 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from lab.figures import cell
+from lab.figures import cell, record
 from lab.sandbox import Sandbox
 from lab.system import DEPLOYED, PROGRAM, WORK, Failure, require, sh
 from large import HAPROXY, cpu_ms, megabytes
 
 SIZES, SERVERS_EACH, TURN_SECONDS, DNS_PORT, DNS_SECONDS = (1000, 10_000), 10, 0.1, 5353, 2
 MAP, LIST = WORK / "map", WORK / "list"
+# The rows of the manual.
+PUBLISHED = ("`show stat`,", "`show stat json`", "the statistics page,", "`show table`,", "`set weight`",
+             "`add server`", "the peak", "the slowest", "DNS")
 Round = dict[str, float]
 Rows = dict[str, list[Round]]
 
@@ -225,9 +228,15 @@ def report(title: str, small: list[Round], large: list[Round]) -> None:
     def ours(rounds: list[Round]) -> float:
         return statistics.median(found["Buoy"] for found in rounds)
 
-    def ratio(rounds: list[Round], name: str) -> str:
-        return cell([found[name] / found["HAProxy"] for found in rounds])
+    def ratios(rounds: list[Round], name: str) -> list[float]:
+        return [found[name] / found["HAProxy"] for found in rounds]
 
+    def ratio(rounds: list[Round], name: str) -> str:
+        return cell(ratios(rounds, name))
+
+    if title.startswith(PUBLISHED):
+        for column, rounds, name in ("1000", small, "Buoy"), ("10,000", large, "Buoy"), ("noise", large, "noise"):
+            record("control", title.removesuffix(", CPU ms"), column, ratios(rounds, name))
     cells = [title, f"{ours(large):.3g}", ratio(small, "Buoy"), ratio(large, "Buoy"), ratio(large, "noise"),
              f"{ours(large) / ours(small):.1f}"]
     if "before" in small[0]:
