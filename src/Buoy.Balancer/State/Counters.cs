@@ -181,6 +181,7 @@ public sealed unsafe class Counters : IDisposable
     public int Bind(int bind) => (2 * Proxies) + Servers + bind;
 
     /// <summary>The block of an entity on a shard, indexed by <see cref="Counter"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public long* Block(int shard, int entity) => _cells + ((((long)shard * _entities) + entity) * (int)Counter.Count);
 
     /// <summary>Sum over the shards. For the …Max counters of times use <see cref="Max"/>.</summary>
