@@ -76,6 +76,9 @@ public sealed record CertificateDiagnostics(
     /// </summary>
     public string? Part { get; init; }
 
+    /// <summary>Why a client refuses it, whatever its dates are. Null if no reason is known.</summary>
+    public string? Refusal { get; init; }
+
     public bool IsValid(long now) => NotBefore <= now && now <= NotAfter;
 
     /// <summary>
@@ -86,7 +89,7 @@ public sealed record CertificateDiagnostics(
     {
         long life = NotAfter - NotBefore;
         long margin = Part == RevocationList ? Math.Min(TwoWeeks, life / 6) : Math.Min(FourWeeks, life / 4);
-        return !IsValid(now) || NotAfter - now < margin;
+        return Refusal is not null || !IsValid(now) || NotAfter - now < margin;
     }
 }
 

@@ -13,6 +13,9 @@ public readonly record struct LoadedCertificate(
     string File, long NotBefore, long NotAfter, bool IsUsed, string RenewalError)
 {
     public ExpiringPart Part { get; init; }
+
+    /// <summary>Why a client refuses it, or empty if none does. Null until the balancer has tried that.</summary>
+    public string? Refusal { get; init; }
 }
 
 /// <summary>What in a file expires. Released names and values never change.</summary>
@@ -67,7 +70,7 @@ public sealed record Inventory(
             List(() =>
                 new LoadedCertificate(r.ReadString(), r.ReadInt64(), r.ReadInt64(), r.ReadBoolean(), r.ReadString())),
             List(r.ReadString)) { Ports = r.ReadString(), Damage = List(r.ReadString) };
-        return inventory with
+        inventory = inventory with
         {
             Certificates = [.. inventory.Certificates.Select(c => c with { Part = (ExpiringPart)r.ReadByte() })],
             Offers = r.ReadBytes(r.ReadInt32()),
@@ -75,6 +78,16 @@ public sealed record Inventory(
             Closed = Optional(),
             Unresolved = Optional(),
             Servers = IsAtEnd() ? null : List(() => new ServerLine(r.ReadString(), r.ReadUInt64(), r.ReadBoolean())),
+        };
+        if (IsAtEnd())
+        {
+            return inventory;
+        }
+
+        return inventory with
+        {
+            Certificates =
+                [.. inventory.Certificates.Select(c => c with { Refusal = r.ReadBoolean() ? r.ReadString() : null })],
         };
 
         bool IsAtEnd() => r.BaseStream.Position == body.Length;
@@ -124,6 +137,15 @@ public sealed record Inventory(
             w.Write(line.Name);
             w.Write(line.Digest);
             w.Write(line.KeepsState);
+        }
+
+        foreach (string? refusal in Certificates.Select(static c => c.Refusal))
+        {
+            w.Write(refusal is not null);
+            if (refusal is not null)
+            {
+                w.Write(refusal);
+            }
         }
 
         return bytes.ToArray();

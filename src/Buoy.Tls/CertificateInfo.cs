@@ -12,6 +12,7 @@ public readonly record struct NamePart(string Type, string Value);
 public sealed class CertificateInfo
 {
     private const string SubjectAlternativeName = "2.5.29.17", BasicConstraints = "2.5.29.19";
+    private const string TransparencyTimestamps = "1.3.6.1.4.1.11129.2.4.2";
 
     private static readonly Dictionary<string, string> ShortNames = new()
     {
@@ -64,6 +65,7 @@ public sealed class CertificateInfo
             {
                 var extensions = body.ReadSequence(new Asn1Tag(TagClass.ContextSpecific, 3, true)).ReadSequence();
                 IsAuthority = MayIssue(extensions.Clone());
+                IsPublic = Has(extensions.Clone(), TransparencyTimestamps);
                 DnsNames = Names(extensions);
             }
             else
@@ -110,6 +112,9 @@ public sealed class CertificateInfo
     public IEnumerable<string> HostNames => DnsNames.Concat(Subject.Where(p => p.Type == "CN").Select(p => p.Value));
 
     public bool IsSelfIssued => Subject.SequenceEqual(Issuer);
+
+    /// <summary>Whether it is listed in Certificate Transparency logs, which take only public authorities.</summary>
+    public bool IsPublic { get; }
 
     /// <summary>Whether its basic constraints let it issue certificates.</summary>
     internal bool IsAuthority { get; }
@@ -179,6 +184,19 @@ public sealed class CertificateInfo
         }
 
         return (validity.ReadGeneralizedTime(), text[2..]);
+    }
+
+    private static bool Has(AsnReader extensions, string id)
+    {
+        while (extensions.HasData)
+        {
+            if (extensions.ReadSequence().ReadObjectIdentifier() == id)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static bool MayIssue(AsnReader extensions)

@@ -26,10 +26,20 @@ public sealed unsafe class TrialHandshake : IDisposable
     private static List<Fault>? _faults;
 
     private readonly nint _client = OpenSsl.SSL_CTX_new(OpenSsl.TLS_client_method());
+    private readonly bool _hasAuthorities;
 
-    public TrialHandshake()
+    /// <param name="hasAuthorities">
+    /// False reads none from this machine, as a chroot requires. Only the certificate and its issuer are judged then,
+    /// because clients may have a root of their own in the place of anything further up.
+    /// </param>
+    public TrialHandshake(bool hasAuthorities = true)
     {
-        _ = SSL_CTX_set_default_verify_paths(_client);
+        _hasAuthorities = hasAuthorities;
+        if (hasAuthorities)
+        {
+            _ = SSL_CTX_set_default_verify_paths(_client);
+        }
+
         OpenSsl.SSL_CTX_set_verify(_client, VerifyPeer, (nint)(delegate* unmanaged<int, nint, int>)&OnVerify);
     }
 
@@ -41,7 +51,8 @@ public sealed unsafe class TrialHandshake : IDisposable
         _faults = null;
         var end = faults.Find(static f => f.Code is NoIssuer or SelfSigned or UnknownRoot or NoLocalIssuer);
         string? issuer = end is null ? null : CertificateInfo.OnOneLine(end.Of.Issuer);
-        if (faults.Find(IsRefusal) is { } fault)
+        var judged = _hasAuthorities ? faults : faults.FindAll(static f => f.Depth <= 1);
+        if (judged.Find(IsRefusal) is { } fault)
         {
             string words = Marshal.PtrToStringUTF8(X509_verify_cert_error_string(fault.Code))!;
             return new($"{words} ({CertificateInfo.OnOneLine(fault.Of.Subject)})", issuer);
@@ -52,7 +63,8 @@ public sealed unsafe class TrialHandshake : IDisposable
             failure = "its key or a signature is too weak for 'ssl-security-level'";
         }
 
-        return new(failure ?? Gap(certificate, end), issuer);
+        string? gap = _hasAuthorities ? Gap(certificate, end) : GapAtIssuer(certificate, end);
+        return new(failure ?? gap, issuer);
     }
 
     public void Dispose() => OpenSsl.SSL_CTX_free(_client);
@@ -84,6 +96,24 @@ public sealed unsafe class TrialHandshake : IDisposable
 
         bool endsEarly = end.Depth > 0 && certificate.Chain.Any(static c => c.IsSelfIssued);
         return endsEarly ? $"its chain lacks {issuer}" : null;
+    }
+
+    /// <summary>
+    /// Clients may have a private root that has issued the certificate itself. A public root never does that.
+    /// </summary>
+    private static string? GapAtIssuer(TlsCertificate certificate, Fault? end)
+    {
+        if (end is not { Code: NoIssuer or NoLocalIssuer, Depth: 0 })
+        {
+            return null;
+        }
+
+        if (certificate.IssuerInChain is { IsSelfIssued: false })
+        {
+            return Gap(certificate, end);
+        }
+
+        return certificate.Facts.IsPublic ? $"its chain lacks {CertificateInfo.OnOneLine(end.Of.Issuer)}" : null;
     }
 
     /// <summary>Notes each fault and lets the handshake go on, so that an unknown root hides no other fault.</summary>

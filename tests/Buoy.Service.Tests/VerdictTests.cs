@@ -46,6 +46,16 @@ public sealed class VerdictTests
         Assert.Contains($"node=\"a\",file=\"/a.pem\"}} {end}\n", MetricsOf(Plain(), ring));
     }
 
+    [Theory]
+    [InlineData(true, Reason.CertificateInvalid)]
+    [InlineData(false, null)]
+    public void RefusedCertificate_CountsOnceItIsUsed(bool isUsed, Reason? reason)
+    {
+        CertificateDiagnostics refused = new("/a.pem", 0, 90 * Day, isUsed) { Refusal = "its chain lacks /CN=ca" };
+        var ring = With(Healthy with { Certificates = [refused, new("/b.pem", 0, 90 * Day, false)] });
+        Assert.Equal(reason, Judge(Plain(), ring).Problems.SingleOrDefault()?.Reason);
+    }
+
     [Fact]
     public void ExpiredRevocationList_CountsBesideAGoodCertificate()
     {

@@ -20,6 +20,9 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
     /// The certificate files that were served to clients, including by the processes before a reload.
     /// </summary>
     private readonly HashSet<string> _used = [];
+
+    /// <summary>The refusals by file. They stand until the process after a reload has its own verdicts.</summary>
+    private Dictionary<string, string> _refusals = [];
     private Inventory? _inventory;
     private long _checkedAt;
     private IReadOnlyList<BindDiagnostics> _binds = [];
@@ -76,6 +79,10 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
     {
         _used.IntersectWith(inventory.Certificates.Select(static c => c.File));
         _used.UnionWith(inventory.Certificates.Where(static c => c.IsUsed).Select(static c => c.File));
+        _refusals = (from c in inventory.Certificates
+                     let refusal = c.Refusal ?? _refusals.GetValueOrDefault(c.File, "")
+                     where refusal != ""
+                     select (c.File, string.Concat(refusal.Take(MaxError)))).ToDictionary();
 
         // Use is reported only for certificates that need attention. Otherwise the first client of each healthy
         // certificate would cause a new message with all of them.
@@ -83,12 +90,15 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
                   let error = c.RenewalError == "" ? null : string.Concat(c.RenewalError.Take(MaxError))
                   let found = new CertificateDiagnostics(c.File, c.NotBefore, c.NotAfter, false, error)
                   {
-                      Part = NameOf(c.Part),
+                      Part = NameOf(c.Part), Refusal = _refusals.GetValueOrDefault(c.File),
                   }
                   let isUsed = _used.Contains(c.File) && found.NeedsAttention(now)
                   select found with { IsUsed = isUsed };
         return [.. all.OrderByDescending(static c => c.IsUsed || c.RenewalError is not null)
             .ThenBy(static c => c.NotAfter)
-            .TakeWhile(c => (room -= BytesPerEntry + c.File.Length + (2 * c.RenewalError?.Length ?? 0)) > 0)];
+            .TakeWhile(c => (room -= SizeOf(c)) > 0)];
+
+        static int SizeOf(CertificateDiagnostics c) =>
+            BytesPerEntry + c.File.Length + (2 * (c.RenewalError + c.Refusal).Length);
     }
 }

@@ -73,6 +73,11 @@ internal static class CertificateSection
             return "not valid yet";
         }
 
+        if (certificate.Refusal is not null)
+        {
+            return "refused by clients";
+        }
+
         long secondsLeft = certificate.NotAfter - now;
         return secondsLeft switch
         {

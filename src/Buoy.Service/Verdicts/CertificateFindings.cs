@@ -4,7 +4,7 @@ using static Buoy.Service.Verdicts.Finding;
 
 namespace Buoy.Service.Verdicts;
 
-/// <summary>Reports certificates in use that have expired, will expire soon, fail to renew or are damaged.</summary>
+/// <summary>Reports certificates in use that are refused, expire, fail to renew or are damaged.</summary>
 internal static class CertificateFindings
 {
     public static IEnumerable<Finding> Of(ClusterOverview o) => [.. Renewals(o), .. Expiries(o), .. Damage(o)];
@@ -53,6 +53,13 @@ internal static class CertificateFindings
 
     private static Finding Describe(CertificateDiagnostics c, long now)
     {
+        if (c.Refusal is not null && c.IsValid(now))
+        {
+            return Doubt(Reason.CertificateInvalid, $"Clients refuse the certificate {c.File}", "",
+                "Replace it or repair its chain, or remove it if no site needs it. Then: buoy apply")
+                with { Quote = c.Refusal, IsCause = true, DeniesFailover = true };
+        }
+
         const string Renew = "Renew it, or remove it if no site needs it. Then: buoy apply";
         string title = c.Part switch
         {

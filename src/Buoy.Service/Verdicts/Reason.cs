@@ -89,7 +89,7 @@ public enum Reason
     /// <summary>Real clients are not accepted, are rejected, or get no response.</summary>
     ClientsFail,
 
-    /// <summary>A certificate, CA or revocation list has expired, or is not valid yet.</summary>
+    /// <summary>A certificate, CA or revocation list has expired or is not valid yet, or clients refuse it.</summary>
     CertificateInvalid,
 
     /// <summary>A certificate, CA or revocation list expires soon.</summary>

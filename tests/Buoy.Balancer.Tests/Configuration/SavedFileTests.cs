@@ -105,6 +105,32 @@ public sealed class SavedFileTests : IDisposable
         Assert.Matches(refusal ?? "^$", client.Judge(loaded).Refusal ?? "");
     }
 
+    [Theory]
+    [InlineData("old ca root old.key", null)]
+    [InlineData("old old.key", null)]
+    [InlineData("namesake namesake.key", null)]
+    [InlineData("old ca expired-root old.key", null)]
+    [InlineData("public ca public.key", null)]
+    [InlineData("public public.key", "lacks /CN=ca")]
+    [InlineData("old impostor old.key", "signature|another certificate")]
+    [InlineData("client ca client.key", "purpose")]
+    public void HandshakeWithoutAuthorities_RefusesOnlyWhatNoClientTakes(string parts, string? refusal)
+    {
+        var loaded = Load(new(), parts);
+        using var client = new TrialHandshake(hasAuthorities: false);
+        Assert.Matches(refusal ?? "^$", client.Judge(loaded).Refusal ?? "");
+    }
+
+    [Fact]
+    public void PlaceholderOfAcme_IsNotRefused()
+    {
+        Assert.Null(TlsLibrary.Problem);
+        byte[] pem = Buoy.Balancer.Acme.CertificateOrders.Temporary(["www.a.test"]);
+        using var placeholder = TlsCertificate.Read(new(pem), out _);
+        using var client = new TrialHandshake(hasAuthorities: false);
+        Assert.Null(client.Judge(placeholder!).Refusal);
+    }
+
     [Fact]
     public void OtherFormat_IsNamedWithItsCommand()
     {
@@ -139,6 +165,7 @@ public sealed class SavedFileTests : IDisposable
         var (subject, issuer, days) = name switch
         {
             "root" => ("root", "root", 900),
+            "expired-root" => ("root", "retired", 0),
             "ca" or "impostor" => ("ca", "root", 500),
             "namesake" => ("www.a.test", "www.a.test", 900),
             "sub" => ("sub", "ca", 500),
@@ -147,11 +174,17 @@ public sealed class SavedFileTests : IDisposable
             "other" => ("www.b.test", "ca", 90),
             _ => ("www.a.test", "ca", 20),
         };
-        var request = new CertificateRequest($"CN={subject}", KeyOf(name), HashAlgorithmName.SHA256);
+        var key = KeyOf(name == "expired-root" ? "root" : name);
+        var request = new CertificateRequest($"CN={subject}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(days >= 500, false, 0, true));
         if (name == "client")
         {
             request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], false));
+        }
+
+        if (name == "public")
+        {
+            request.CertificateExtensions.Add(new X509Extension("1.3.6.1.4.1.11129.2.4.2", [4, 2, 0, 0], false));
         }
 
         using var made = request.Create(new X500DistinguishedName($"CN={issuer}"),

@@ -31,6 +31,30 @@ def test_apply_names_the_name_that_loses_its_certificate():
             assert code == status and f"{DOMAIN} loses its certificate" in output, output
 
 
+def test_refused_certificate_of_a_new_name_is_named_once_it_is_used():
+    other = "/etc/haproxy/other.pem"
+
+    def is_named():
+        scene.client.run("bash", "-c", f"curl -ksm9 --noproxy '*' --resolve other.test:443:{FLOATING} "
+                                       "https://other.test || true")
+        return all(s.code == 1 and f"Clients refuse the certificate {other}" in s.text for s in scene.statuses())
+
+    with contextlib.closing(Scene()) as scene:
+        active, _ = setups.web(scene)
+        active.write(other, issue(name="other.test", purpose="clientAuth"), 0o600)
+        scene.edit(active, f"crt {PEM}", f"crt {PEM} crt {other}")
+        assert "a client refuses" in active.shell("buoy apply --yes 2>&1")
+        scene.await_ok()
+        assert not until(4, lambda: not all(status.says_ok for status in scene.statuses()), 1)
+        require(30, is_named, "all nodes name the certificate", 1)
+        scene.reboot(*scene.nodes)
+        active, _ = scene.await_service()
+        require(30, is_named, "all nodes name it after a reboot", 1)
+        active.write(other, issue(name="other.test"), 0o600)
+        active.shell("buoy apply")
+        scene.await_ok()
+
+
 def test_scan_for_challenges_raises_no_alarm():
     def scan_raises_alarm():
         assert scene.client.run("curl", "-sm9", "--noproxy", "*", "-w%{http_code}",

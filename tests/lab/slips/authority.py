@@ -34,9 +34,10 @@ def root() -> Path:
     return directory / "root.pem"
 
 
-def issue(age: float = DAY, left: float = 89 * DAY, name: str = DOMAIN) -> str:
+def issue(age: float = DAY, left: float = 89 * DAY, name: str = DOMAIN, purpose: str = "") -> str:
     """A certificate and its key, in PEM. The times are in seconds."""
     start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + offset)) for offset in (-age, left))
+    usage = f"-addext extendedKeyUsage={purpose}" if purpose else ""
     return sh(f"""cd {root().parent}
-        openssl req {NEW_KEY} -subj /CN={name} -addext subjectAltName=DNS:{name} -keyout key -out request
+        openssl req {NEW_KEY} -subj /CN={name} -addext subjectAltName=DNS:{name} {usage} -keyout key -out request
         openssl ca -batch -notext -config settings -in request -startdate {start} -enddate {end}; cat key""")

@@ -12,12 +12,16 @@ internal sealed class InventoryReporter(ControlPlane plane)
     private const int CertificatesPerSecond = 200;
     private const int MaxNamed = 20;
 
+    private readonly CertificateVerdicts _verdicts = new();
     private Inventory? _sent;
     private int _seconds;
 
     private BalancerConfig Config => plane.State.Config;
 
     private IEnumerable<BindConfig> Binds => Config.Binds.Where(b => !Config.Proxies[b.Proxy].Disabled);
+
+    private IEnumerable<Tls.ListenerTlsContext> Listeners =>
+        Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.ListenerTlsContext>().Distinct();
 
     /// <inheritdoc cref="Inventory.Ports"/>
     public static string PortsOf(BalancerConfig config) => PortSettings.Line((
@@ -46,7 +50,15 @@ internal sealed class InventoryReporter(ControlPlane plane)
     /// <summary>Called once a second. Returns null if there is nothing new to report.</summary>
     public Frame? Report()
     {
-        if (++_seconds * CertificatesPerSecond < _sent?.Certificates.Count)
+        bool isDue = _sent is null || ++_seconds * CertificatesPerSecond >= _sent.Certificates.Count;
+
+        // The first report is made during the start, for which clients may be waiting.
+        if (_sent is not null && (isDue || _verdicts.IsBehind))
+        {
+            _verdicts.JudgeSome(Listeners.SelectMany(FilesOf).Select(file => Config.Certificates.Certificates[file]));
+        }
+
+        if (!isDue)
         {
             return null;
         }
@@ -99,14 +111,17 @@ internal sealed class InventoryReporter(ControlPlane plane)
         return endPoint?.Address;
     }
 
+    private IEnumerable<string> FilesOf(Tls.ListenerTlsContext listener) =>
+        listener.Entries.SelectMany(static e => e.Paths).Where(Config.Certificates.Certificates.ContainsKey).Distinct();
+
     private List<LoadedCertificate> Certificates()
     {
         var store = Config.Certificates.Certificates;
         var errors = plane.Acme.RenewalErrors();
         Dictionary<string, LoadedCertificate> found = [];
-        foreach (var listener in Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.ListenerTlsContext>().Distinct())
+        foreach (var listener in Listeners)
         {
-            var files = listener.Entries.SelectMany(static e => e.Paths).Where(store.ContainsKey).Distinct().ToList();
+            var files = FilesOf(listener).ToList();
             bool hasAnother = files.Count > 1 && files.Exists(f => store[f].End > DateTimeOffset.UtcNow);
             foreach (string file in files)
             {
@@ -118,6 +133,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
                     errors.GetValueOrDefault(file, ""))
                 {
                     Part = loaded.End < loaded.Facts.NotAfter ? ExpiringPart.Intermediate : ExpiringPart.Certificate,
+                    Refusal = _verdicts.RefusalOf(loaded),
                 });
             }
 
@@ -131,7 +147,10 @@ internal sealed class InventoryReporter(ControlPlane plane)
         {
             var known = found.GetValueOrDefault(next.File, next);
             var first = next.NotAfter < known.NotAfter ? next : known;
-            found[next.File] = first with { IsUsed = known.IsUsed || next.IsUsed };
+            found[next.File] = first with
+            {
+                IsUsed = known.IsUsed || next.IsUsed, Refusal = known.Refusal ?? next.Refusal,
+            };
         }
     }
 }
