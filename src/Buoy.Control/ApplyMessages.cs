@@ -65,6 +65,9 @@ public sealed record ApplyEnd(string? Error = null)
     /// <summary>The status will name a backend without a server, once the new balancer has reported it.</summary>
     public bool HasDownBackend { get; init; }
 
+    /// <summary>A backend's first checks have not ended, so the status takes it for up without evidence.</summary>
+    public bool HasUncheckedBackend { get; init; }
+
     /// <summary>A reload has found nothing to commit.</summary>
     public bool IsIdle { get; init; }
 
@@ -130,6 +133,9 @@ public sealed record TrialResult(IReadOnlyList<string> Failures)
 
     /// <inheritdoc cref="ApplyEnd.HasDownBackend"/>
     public bool HasDownBackend { get; init; }
+
+    /// <inheritdoc cref="ApplyEnd.HasUncheckedBackend"/>
+    public bool HasUncheckedBackend { get; init; }
 
     /// <summary>Null unless real clients fare worse than before. They are asked only if nothing else fails.</summary>
     public ClientJump? Clients { get; init; }

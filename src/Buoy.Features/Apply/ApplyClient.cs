@@ -15,6 +15,9 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
     /// <summary>The status will name a backend without a server, once the new balancer has reported it.</summary>
     public bool HasDownBackend { get; private set; }
 
+    /// <inheritdoc cref="ApplyEnd.HasUncheckedBackend"/>
+    public bool HasUncheckedBackend { get; private set; }
+
     /// <summary>Puts a question to the operator, and returns the reply. Null without a terminal.</summary>
     public Func<string, string?>? Ask { get; init; }
 
@@ -38,6 +41,7 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
         }
 
         HasDownBackend = end.HasDownBackend;
+        HasUncheckedBackend = end.HasUncheckedBackend;
         if (end.Error is { } error)
         {
             throw new CibException(ControlStatus.Error, TerminalSecrets.ForErrors(error));

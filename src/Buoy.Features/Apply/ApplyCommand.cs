@@ -54,7 +54,7 @@ internal static class ApplyCommand
             });
             if (!p.GetValue(dryRun))
             {
-                PrintStatus(client.HasDownBackend);
+                PrintStatus(client);
             }
 
             return true;
@@ -78,12 +78,12 @@ internal static class ApplyCommand
     }
 
     /// <summary>The nodes report their files and servers once a second, so the status can lag.</summary>
-    private static void PrintStatus(bool hasDownBackend)
+    private static void PrintStatus(ApplyClient apply)
     {
         const int LagSeconds = 2, PollMs = 50;
         bool IsSettled(ServiceSummary summary)
         {
-            if (hasDownBackend)
+            if (apply.HasDownBackend)
             {
                 return summary.Problems.Any(static problem => problem.Reason == "backend_down");
             }
@@ -98,6 +98,12 @@ internal static class ApplyCommand
         {
             Thread.Sleep(PollMs);
             status = StatusCommand.Ask();
+        }
+
+        if (apply.HasUncheckedBackend && status.State == ServiceState.Ok)
+        {
+            Console.WriteLine("UNKNOWN: a backend's first checks have not ended. Run buoy status after them.");
+            return;
         }
 
         Console.WriteLine(StatusCommand.Lines(status).First());

@@ -1,13 +1,21 @@
 """Outages that no health check shows, and their healthy twins. The status and the apply have no probe here."""
 import contextlib
 
+import pytest
+
 from lab.manual.pages import blocks
 from lab.manual.site import FLOATING, SERVERS
 from lab.slips import setups
 from lab.slips.authority import DOMAIN, issue
 from lab.slips.scene import Scene
 from lab.slips.setups import PEM, WEB
+from lab.stack import HAPROXY_CFG
 from lab.system import require, until
+
+DROP = """add table inet slip
+add chain inet slip input {{ type filter hook input priority 0; }}
+add rule inet slip input {} drop
+"""
 
 
 def test_backend_without_servers_is_critical():
@@ -53,6 +61,22 @@ def test_refused_certificate_of_a_new_name_is_named_once_it_is_used():
         active.write(other, issue(name="other.test"), 0o600)
         active.shell("buoy apply")
         scene.await_ok()
+
+
+@pytest.mark.parametrize("interval, last_line", [("4s", "Backend new has no server"), ("60s", "UNKNOWN")])
+def test_apply_of_a_silent_server_does_not_end_with_ok(interval, last_line):
+    with contextlib.closing(Scene()) as scene:
+        active, _ = setups.web(scene)
+        for node in scene.nodes:
+            node.shell("nft -f -", text=DROP.format("tcp sport 8008-8009"))
+        backend = f"backend new\n  server silent {SERVERS[0]}:8008 check inter {interval}\n"
+        active.write(HAPROXY_CFG, WEB + "  use_backend new if { path /new }\n" + backend)
+        said = active.shell("buoy apply")
+        assert last_line in said.splitlines()[-1], said
+        said = active.shell(f"sed -i s/:8008/:8009/ {HAPROXY_CFG}; buoy apply")
+        assert last_line in said.splitlines()[-1], said
+        said = active.shell(f"sed -i s/:8009/:8080/ {HAPROXY_CFG}; buoy apply")
+        assert said.splitlines()[-1].startswith("OK"), said
 
 
 def test_scan_for_challenges_raises_no_alarm():

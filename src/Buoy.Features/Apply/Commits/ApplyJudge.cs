@@ -245,6 +245,7 @@ internal sealed class ApplyJudge(uint self)
         {
             Probes = ProbesOf(_trial),
             HasDownBackend = _trial?.HasDownBackend == true,
+            HasUncheckedBackend = _trial?.HasUncheckedBackend == true,
         });
 
     private static IEnumerable<string> Finished(ApplyFacts facts) =>

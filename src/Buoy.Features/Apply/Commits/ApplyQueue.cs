@@ -242,7 +242,11 @@ internal sealed class ApplyQueue(uint self, HeldResults results)
         }
 
         _requests.Remove(pending);
-        results.Hold(pending.Id, new(verdict.Error) { HasDownBackend = verdict.HasDownBackend }, now, effects);
+        ApplyEnd end = new(verdict.Error)
+        {
+            HasDownBackend = verdict.HasDownBackend, HasUncheckedBackend = verdict.HasUncheckedBackend,
+        };
+        results.Hold(pending.Id, end, now, effects);
     }
 
     /// <summary>Step 4. It goes on until the request waits for something, or has ended.</summary>

@@ -70,6 +70,9 @@ internal static class ApplyTexts
         return $"This takes revision {undone.Number} back{later}.\n";
     }
 
+    public static string Unproven(IReadOnlyList<string> backends) =>
+        $"the first checks have not confirmed a server of backend {Name(backends)} yet";
+
     public static string NoWayBack(ApplyFailure failure) => Lines(
         [.. failure.Reasons,
             "no files have served before, so the new ones stay; correct them and apply again"]);

@@ -181,6 +181,9 @@ internal sealed record ApplyVerdict(
 
     /// <inheritdoc cref="ApplyEnd.HasDownBackend"/>
     public bool HasDownBackend { get; init; }
+
+    /// <inheritdoc cref="ApplyEnd.HasUncheckedBackend"/>
+    public bool HasUncheckedBackend { get; init; }
 }
 
 /// <summary>One node's copy of a <see cref="RevisionList"/> in the cluster's journal.</summary>

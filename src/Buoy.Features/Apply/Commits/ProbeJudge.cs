@@ -61,7 +61,7 @@ internal sealed class ProbeJudge
     private List<BackendCounts> _backends = [];
     private List<ProbeOutcome> _outcomes = [];
     private string _placement = "";
-    private long _now;
+    private long _now, _checksEndAt;
 
     /// <summary>Measures a baseline.</summary>
     public ProbeJudge() => _steps = Measure().GetEnumerator();
@@ -97,6 +97,10 @@ internal sealed class ProbeJudge
         return $"backend {lost.Name} had a server up, and {now}. To go back: buoy apply --undo";
     }
 
+    /// <summary>A server that is starting gets no clients meanwhile.</summary>
+    private static bool HasNoUsableServer(BackendCounts backend) =>
+        backend.Up == 0 && backend.Pending == backend.Starting && backend.Down + backend.Starting > 0;
+
     /// <summary>It begins with one request each, to spare the site's rate limits.</summary>
     private IEnumerable<ProbeStep> Measure()
     {
@@ -131,10 +135,12 @@ internal sealed class ProbeJudge
             yield break;
         }
 
+        _checksEndAt = _now + CheckWaitMs;
+
         // After a crash of the committing node, no probe says anything until its successor serves.
         var parts = AwaitFailover(_cluster).Concat(AwaitChecks(MayLoseAll, FirstWaitMs)).Concat(RunProbes())
             .Concat(AwaitRecovery()).Concat(ProbeAsChecksEnd()).Concat(AskSuccessor()).Concat(Conclude(baseline))
-            .Concat(AskClients(baseline));
+            .Concat(AskClients(baseline)).Concat(AwaitFirstResults());
         foreach (var step in parts)
         {
             yield return step;
@@ -212,7 +218,7 @@ internal sealed class ProbeJudge
             yield return step;
         }
 
-        bool staysDown = _backends.Exists(b => b is { Up: 0, Pending: 0, Down: > 0 } && inDoubt.Contains(b.Name));
+        bool staysDown = _backends.Exists(b => HasNoUsableServer(b) && inDoubt.Contains(b.Name));
         var guarded = lost.FindAll(backend => baseline.GuardsBackends && !backend.IsUndecided);
         var losses = guarded.Select(static backend => $"backend {backend.Name} had a server up, and now it has none");
         Result = new([.. ProbeRound.Failures(broken), .. losses])
@@ -245,6 +251,42 @@ internal sealed class ProbeJudge
 
         Result = Result with { Clients = jump };
     }
+
+    /// <summary>
+    /// A host that does not respond fails its first check only after a timeout. Nothing goes back for a backend that
+    /// had no server before, so this wait comes last, where it delays no way back.
+    /// </summary>
+    private IEnumerable<ProbeStep> AwaitFirstResults()
+    {
+        bool mayGoBack = Result!.Failures.Count > 0 || Result.Clients is not null;
+        var awaited = _backends.Where(IsUnproven).Select(static b => b.Name).ToHashSet();
+        var checks = mayGoBack || awaited.Count == 0 ? [] : AwaitChecks(IsUnproven, _checksEndAt - _now);
+        foreach (var step in checks)
+        {
+            yield return step;
+        }
+
+        var unproven = _backends.Where(IsUnproven).Select(static b => b.Name).Distinct().ToList();
+        bool hasFailed = _backends.Exists(b => awaited.Contains(b.Name) && HasNoUsableServer(b));
+        bool mayHaveLostAll = _backends.Exists(b => b.IsUndecided && Earlier(b)?.Up > 0);
+        string[] warnings = mayGoBack || unproven.Count == 0 ? [] : [ApplyTexts.Unproven(unproven)];
+        Result = Result with
+        {
+            Warnings = [.. Result.Warnings, .. warnings],
+            HasDownBackend = Result.HasDownBackend || hasFailed,
+            HasUncheckedBackend = unproven.Count > 0 || mayHaveLostAll,
+        };
+    }
+
+    /// <summary>
+    /// Whether it had no server up, and waits for a first result now. One that is known to stay down does not count.
+    /// </summary>
+    private bool IsUnproven(BackendCounts backend) => backend.IsUndecided && Earlier(backend) switch
+    {
+        null => true,
+        { Up: 0 } => backend.Pending > backend.Starting,
+        _ => false,
+    };
 
     private IEnumerable<ProbeStep> RunProbes()
     {
