@@ -282,6 +282,7 @@ internal sealed class BalancerLinks : IDisposable
 
         if (_replaced.Contains(link))
         {
+            HandOverClients(link.Process, frame);
             return;
         }
 
@@ -335,6 +336,19 @@ internal sealed class BalancerLinks : IDisposable
                 link.Process.Note(TrafficFrame.Read(frame.Body));
                 break;
         }
+    }
+
+    /// <summary>Only the current process's counts are read, so it gets those that its predecessor has left.</summary>
+    private void HandOverClients(RunningBalancer replaced, Frame frame)
+    {
+        if (frame.Kind is not (FrameKind.Traffic or FrameKind.LastTraffic) || _current is null)
+        {
+            return;
+        }
+
+        _current.Process.Counts.AddRange([.. replaced.Counts, .. TrafficFrame.Read(frame.Body).Counts]);
+        replaced.Counts.Clear();
+        replaced.HasHandedOverCounts |= frame.Kind == FrameKind.LastTraffic;
     }
 
     private void OnReceived(uint node, Frame frame)

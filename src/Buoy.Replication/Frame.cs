@@ -65,6 +65,9 @@ public enum FrameKind : byte
     /// <summary>To a balancer: another process has replaced it, so it may send only its counts from now on.</summary>
     Replaced = 24,
 
+    /// <summary>From a balancer that was replaced: a <see cref="TrafficFrame"/> with its last clients.</summary>
+    LastTraffic = 25,
+
     /// <summary>To a balancer: a <see cref="ServerStateOverride"/>.</summary>
     Held = 30,
 

@@ -28,6 +28,12 @@ public sealed class RunningBalancer
     /// <summary>The client counts that it has reported since this list was last cleared.</summary>
     public List<ClientCounts> Counts { get; } = [];
 
+    /// <summary>
+    /// Whether it was replaced, and its successor has all its <see cref="Counts"/>. A process of 0.9.0 does not report
+    /// its last second.
+    /// </summary>
+    public bool HasHandedOverCounts { get; set; }
+
     internal void Note(TrafficFrame frame)
     {
         if (frame.Ports.Count > 0)

@@ -94,10 +94,10 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired, Action<string>
     /// <summary>
     /// Updates the ports and returns their reports. Called once a second while the address is on this node.
     /// </summary>
-    /// <param name="isReloaded">Whether a balancer was reloaded, which loses its last counts.</param>
+    /// <param name="hasLostCounts">Whether a reload has lost a balancer's last counts.</param>
     /// <param name="mustRespond">Whether the configuration shows that a port's clients expect a response.</param>
     public List<PortReport> Poll(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
-        IEnumerable<ClientCounts> counted, long now, bool isReloaded = false, Func<int, bool>? mustRespond = null)
+        IEnumerable<ClientCounts> counted, long now, bool hasLostCounts = false, Func<int, bool>? mustRespond = null)
     {
         if (!_isHere && _previous is { } previous && isImpaired(previous.Node))
         {
@@ -130,7 +130,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired, Action<string>
         foreach (var (port, traffic) in _ports)
         {
             traffic.Responds |= _responding.Contains(port) || mustRespond?.Invoke(port) == true;
-            traffic.Poll(arrived[port], [.. counts[port]], now, isReloaded);
+            traffic.Poll(arrived[port], [.. counts[port]], now, hasLostCounts);
         }
 
         var reports = _ports.Values.Where(static p => p.HasHadClients).Select(static p => p.Report).ToList();

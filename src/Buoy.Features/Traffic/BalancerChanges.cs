@@ -11,8 +11,8 @@ internal sealed class BalancerChanges
     private List<RunningBalancer> _processes = [];
     private int _certificates;
 
-    /// <summary>Whether a process has replaced another, whose last second of counts is then lost.</summary>
-    public bool IsReloaded { get; private set; }
+    /// <summary>Whether a process has replaced another that has not reported its last clients.</summary>
+    public bool HasLostCounts { get; private set; }
 
     /// <summary>When a process or a certificate was last replaced, or a certificate expired.</summary>
     public long At { get; private set; } = long.MinValue;
@@ -26,8 +26,9 @@ internal sealed class BalancerChanges
             hash.Add((c.NotBefore, c.NotAfter, c.NotAfter < unixSeconds));
         }
 
-        IsReloaded = _processes.Except(processes).Any();
-        if (IsReloaded || (_processes.Count > 0 && hash.ToHashCode() != _certificates))
+        var replaced = _processes.Except(processes).ToList();
+        HasLostCounts = replaced.Exists(static process => !process.HasHandedOverCounts);
+        if (replaced.Count > 0 || (_processes.Count > 0 && hash.ToHashCode() != _certificates))
         {
             At = now;
         }

@@ -53,11 +53,11 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRa
     };
 
     /// <summary>Updates the state. Called once a second.</summary>
-    /// <param name="isReloaded">Whether a balancer was reloaded, which loses its last counts.</param>
+    /// <param name="hasLostCounts">Whether a reload has lost a balancer's last counts.</param>
     public void Poll(IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now,
-        bool isReloaded = false)
+        bool hasLostCounts = false)
     {
-        if (isReloaded)
+        if (hasLostCounts)
         {
             // The previous process may have accepted these clients, and those of the previous poll.
             arrived = [];

@@ -245,7 +245,7 @@ internal sealed class TrafficHost(
             bool IsOpen(int port) => (open ??= OpenPorts(host)).Contains((ushort)Mapped(port));
             bool IsKubernetes(int port) => behind.Exists(p => p.Value.KubernetesPorts.Contains(Mapped(port)));
             var ports = behind.Count == 0 ? null : traffic.Poll(
-                Listens, syns[address], counts[address], EventLoop.Now, _changes.IsReloaded, IsKubernetes);
+                Listens, syns[address], counts[address], EventLoop.Now, _changes.HasLostCounts, IsKubernetes);
             var report = new TrafficReport(host.Resource, $"{address}", controller.NodeName, ports,
 
                 // If a balancer has several floating IPs, only the first one reports its backends.

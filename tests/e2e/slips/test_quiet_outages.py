@@ -79,6 +79,20 @@ def test_apply_of_a_silent_server_does_not_end_with_ok(interval, last_line):
         assert said.splitlines()[-1].startswith("OK"), said
 
 
+def test_reloads_each_second_hide_no_refused_clients():
+    def is_refused():
+        return ":443 not-accepted" in passive.attempt("buoy status")[1]
+
+    with contextlib.closing(Scene()) as scene:
+        active, passive = setups.web(scene)
+        active.shell("setsid sh -c 'until [ -e /run/enough ]; do kill -USR2 $(cat /run/haproxy.pid); sleep 0.2; done' "
+                     ">/dev/null 2>&1 </dev/null &")
+        assert not until(8, is_refused, 1)
+        active.shell("nft -f -", text=DROP.format(f"ip daddr {FLOATING} tcp dport 443"))
+        require(20, is_refused, "the status names the port", 1)
+        active.shell("touch /run/enough")
+
+
 def test_scan_for_challenges_raises_no_alarm():
     def scan_raises_alarm():
         assert scene.client.run("curl", "-sm9", "--noproxy", "*", "-w%{http_code}",

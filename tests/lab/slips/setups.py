@@ -72,7 +72,7 @@ def web(scene: Scene, cfg: str = WEB, pem: str = "") -> list[Machine]:
     start_web(scene, cfg, pem)
     scene.clients.visit(URL)
     nodes = scene.await_ok()
-    # A reload loses the counts of its last second, so a younger site would pass for one that has never responded.
+    # A younger site would pass for one that has never responded.
     require(10, lambda: ":443 served" in nodes[0].attempt("buoy status")[1], "a response is counted", 0.3)
     return nodes
 

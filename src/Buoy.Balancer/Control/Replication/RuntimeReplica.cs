@@ -226,6 +226,8 @@ internal sealed class RuntimeReplica : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        // A process without connections can exit before it has read that it was replaced.
+        _link?.Send(_traffic.ReportLast());
         _counts?.Dispose();
         _link?.Dispose();
     }
@@ -355,6 +357,7 @@ internal sealed class RuntimeReplica : IDisposable
                 _counts?.AddSites(probes.Hosts);
                 break;
             case { Kind: FrameKind.Replaced }:
+                _link?.Send(_traffic.ReportLast());
                 _link = null;
                 EndSyncs();
                 break;

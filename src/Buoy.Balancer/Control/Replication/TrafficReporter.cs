@@ -82,6 +82,9 @@ internal sealed class TrafficReporter
         return new(FrameKind.Traffic, Body: frame.Write());
     }
 
+    /// <summary>Returns the clients since the last report. Called when another process has replaced this one.</summary>
+    public Frame ReportLast() => new(FrameKind.LastTraffic, Body: new TrafficFrame([], [.. Counts()], []).Write());
+
     private ReachedLimits Limits()
     {
         var config = _plane.State.Config;
