@@ -52,6 +52,9 @@ public sealed record BalancerDiagnostics(string Resource, bool Listens, string? 
 
     /// <summary>The host names that it lacks an address for, each with its server or its place.</summary>
     public IReadOnlyList<string>? Unresolved { get; init; }
+
+    /// <summary>The variables that it uses, and that the node's next process would get with another value.</summary>
+    public IReadOnlyList<string>? ChangedVariables { get; init; }
 }
 
 /// <summary>An address that the balancer has bound.</summary>

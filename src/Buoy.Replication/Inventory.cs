@@ -59,6 +59,9 @@ public sealed record Inventory(
     /// <summary>Null if the balancer is of a release that does not report them.</summary>
     public IReadOnlyList<ServerLine>? Servers { get; init; }
 
+    /// <inheritdoc cref="Linux.Files.LoadedFiles.Variables"/>
+    public IReadOnlyDictionary<string, ulong> Variables { get; init; } = new Dictionary<string, ulong>();
+
     /// <summary>The balancer's <see cref="TlsOffer"/>s, which only an apply reads.</summary>
     public byte[] Offers { get; init; } = [];
 
@@ -88,6 +91,7 @@ public sealed record Inventory(
         {
             Certificates =
                 [.. inventory.Certificates.Select(c => c with { Refusal = r.ReadBoolean() ? r.ReadString() : null })],
+            Variables = List(() => (r.ReadString(), r.ReadUInt64())).ToDictionary(),
         };
 
         bool IsAtEnd() => r.BaseStream.Position == body.Length;
@@ -146,6 +150,13 @@ public sealed record Inventory(
             {
                 w.Write(refusal);
             }
+        }
+
+        w.Write(Variables.Count);
+        foreach (var (name, digest) in Variables)
+        {
+            w.Write(name);
+            w.Write(digest);
         }
 
         return bytes.ToArray();

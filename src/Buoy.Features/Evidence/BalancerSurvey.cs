@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Control;
+using Buoy.Linux.Files;
 using Buoy.Replication;
 
 namespace Buoy.Features.Evidence;
@@ -8,13 +9,14 @@ namespace Buoy.Features.Evidence;
 /// Builds the diagnostics of one balancer resource from the inventories of its successive processes. It does no I/O.
 /// </summary>
 /// <param name="isMissing">Whether the kernel refuses to bind an address.</param>
-internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
+/// <param name="readVariables">Returns the variables that a new process would get from the disk.</param>
+internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing, Func<Dictionary<string, string>> readVariables)
 {
     /// <summary>
     /// The size limit for the certificates of all balancers together, since a ring message can have at most 1 MiB.
     /// </summary>
     private const int MaxBytes = 500_000, BytesPerEntry = 100, MaxError = 200;
-    private const int MaxAddresses = 1000, AgainSeconds = 5;
+    private const int MaxAddresses = 1000, MaxVariables = 20, AgainSeconds = 5;
 
     /// <summary>
     /// The certificate files that were served to clients, including by the processes before a reload.
@@ -28,6 +30,7 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
     private IReadOnlyList<BindDiagnostics> _binds = [];
     private IReadOnlyList<CertificateDiagnostics> _certificates = [];
     private IReadOnlyList<string> _paused = [], _damage = [], _mistakes = [], _closed = [], _unresolved = [];
+    private IReadOnlyList<string> _changedVariables = [];
 
     /// <param name="now">Seconds since 1970.</param>
     /// <param name="balancers">How many balancers share the message's size limit.</param>
@@ -50,12 +53,13 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
             Update(ref _mistakes, inventory.Mistakes);
             Update(ref _closed, inventory.Closed);
             Update(ref _unresolved, inventory.Unresolved);
+            Update(ref _changedVariables, ChangedVariables(inventory));
         }
 
         return state with
         {
             Binds = _binds, Certificates = _certificates, Paused = _paused, Damage = _damage, Mistakes = _mistakes,
-            Closed = _closed, Unresolved = _unresolved,
+            Closed = _closed, Unresolved = _unresolved, ChangedVariables = _changedVariables,
         };
     }
 
@@ -74,6 +78,18 @@ internal sealed class BalancerSurvey(Func<IPAddress, bool> isMissing)
         ExpiringPart.RevocationList => CertificateDiagnostics.RevocationList,
         _ => null,
     };
+
+    private List<string> ChangedVariables(Inventory inventory)
+    {
+        if (inventory.Variables.Count == 0)
+        {
+            return [];
+        }
+
+        var present = readVariables();
+        return [.. inventory.Variables.Where(v => v.Value != FileList.DigestOfValue(present.GetValueOrDefault(v.Key)))
+            .Select(static v => v.Key).Take(MaxVariables)];
+    }
 
     private List<CertificateDiagnostics> Certificates(Inventory inventory, long now, int room)
     {

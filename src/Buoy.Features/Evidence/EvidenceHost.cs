@@ -5,6 +5,7 @@ using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux;
+using Buoy.Linux.Files;
 using Buoy.Membership;
 using Buoy.Service;
 
@@ -141,7 +142,8 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
     }
 
     private BalancerSurvey SurveyOf(string resource) =>
-        _surveys.GetValueOrDefault(resource) ?? (_surveys[resource] = new(LocalAddress.IsMissing));
+        _surveys.GetValueOrDefault(resource)
+        ?? (_surveys[resource] = new(LocalAddress.IsMissing, UnitVariables.OfBalancer));
 
     /// <summary>
     /// Multicasts the diagnostics if they changed. The surveys reuse a list object while its content is unchanged, so

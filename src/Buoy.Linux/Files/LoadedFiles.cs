@@ -29,6 +29,13 @@ public sealed class LoadedFiles
             _files[FullPath(name)] = Find(path);
         }
 
+        if (list.Variables.Count > 0)
+        {
+            var present = UnitVariables.OfBalancer();
+            Variables = list.Variables.Keys
+                .ToDictionary(static name => name, name => FileList.DigestOfValue(present.GetValueOrDefault(name)));
+        }
+
         var named = configuration.Select(FullPath).ToHashSet();
         bool IsNamed(string path) => named.Contains(path)
             || (Path.GetExtension(path) == ".cfg" && named.Contains(Path.GetDirectoryName(path)!));
@@ -40,6 +47,12 @@ public sealed class LoadedFiles
     /// The combined checksum and latest change of all configuration files. The time is in nanoseconds since 1970.
     /// </summary>
     public (ulong Checksum, long ChangedAt) Configuration { get; }
+
+    /// <summary>
+    /// For each variable that the configuration uses, the digest of what <see cref="UnitVariables"/> had at the load.
+    /// The process's own value would not do for a comparison, because <c>setenv</c> and the daemon add to that.
+    /// </summary>
+    public IReadOnlyDictionary<string, ulong> Variables { get; } = new Dictionary<string, ulong>();
 
     /// <summary>Returns a file's checksum and time, or zeros if no such file was loaded.</summary>
     public (ulong Checksum, long ChangedAt) Find(string path) =>

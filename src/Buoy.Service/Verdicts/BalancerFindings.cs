@@ -19,7 +19,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
     public IEnumerable<Finding> Problems() =>
     [
         .. DeadProcesses(), .. MissingListeners(), .. MissingAddresses(), .. FailedStandbys(), .. Pauses(),
-        .. Mistakes(), .. UnresolvedNames(),
+        .. Mistakes(), .. UnresolvedNames(), .. ChangedVariables(),
     ];
 
     /// <summary>
@@ -104,6 +104,15 @@ internal sealed class BalancerFindings(ClusterOverview o)
         select Warning(Reason.NameUnresolved, $"The balancer on {And(nodes)} cannot resolve {nodes.Key}",
             "A server's name is looked up again until it has an address, and any other at the next reload.",
             "Repair DNS, or remove the name from the configuration. Then: buoy reload");
+
+    /// <summary>No revision has the variables, so each new process reads them from its node's disk.</summary>
+    private IEnumerable<Finding> ChangedVariables() =>
+        from b in o.Balancers
+        from name in b.Balancer.ChangedVariables ?? []
+        group name by b.Node into names
+        select Warning(Reason.NotReplicated, $"${string.Join(", $", names.Distinct())} has changed on {names.Key}",
+            "Its balancer runs with the previous value. The next commit, restart or reboot loads the new one.",
+            $"Take the edit of /etc/default/haproxy or the unit back, or load it. On {names.Key}: buoy reload");
 
     private IEnumerable<Finding> FailedStandbys() =>
         from b in o.Balancers

@@ -73,6 +73,7 @@ internal sealed class InventoryReporter(ControlPlane plane)
             Closed = [.. Config.ClosedProxies.Take(MaxNamed)],
             Servers = _sent?.Servers ?? LinesOf(Config),
             Unresolved = [.. plane.LateNames.Missing.Take(MaxNamed)],
+            Variables = Config.Files.Variables,
         };
         bool isKnown = _sent is not null && _sent.Certificates.SequenceEqual(present.Certificates)
             && _sent.Paused.SequenceEqual(present.Paused) && _sent.Damage.SequenceEqual(present.Damage)
