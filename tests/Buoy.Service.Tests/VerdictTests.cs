@@ -308,6 +308,17 @@ public sealed class VerdictTests
             Judge(cib).Problems.Select(static p => p.Advice));
     }
 
+    [Theory]
+    [InlineData("route", "A failover is in doubt")]
+    [InlineData("gateway", "b is ready")]
+    public void Standby_WithAnotherFaultThanTheActiveNode_IsNotPromised(string kind, string forecast)
+    {
+        var cib = Plain();
+        cib.SetTransientAttribute("1", "a", NodeImpairment.NameOf("ip", "gateway"), "it does not respond");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.NameOf("ip", kind), "there is none");
+        Assert.Equal(forecast, Of(cib).Forecasts["a"].Title);
+    }
+
     [Fact]
     public void StoppedUnit_ThatTheBalancerHasReplaced_IsNoProblem() => Assert.Empty(Judge(Plain(),
         Pair with { Evidence = [new("a", [Healthy], new() { StoppedServices = ["haproxy.service"] })] }).Problems);

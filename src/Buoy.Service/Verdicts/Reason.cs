@@ -163,7 +163,7 @@ public enum Forecast
     Impossible,
 
     /// <summary>
-    /// A failover is in doubt, because a check without a kind fails on the node that would take over.
+    /// A failover is in doubt, because the node that would take over fails a check that bans it from nothing.
     /// </summary>
     Unproved,
 

@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Service.Placing;
 
@@ -14,7 +15,8 @@ namespace Buoy.Service.Verdicts;
 /// 4. If a floating IP would run only on nodes that cannot serve its clients, report the impairment.
 /// 5. If other resources would run nowhere, the failover is only partly ready.
 /// 6. If no node would take anything over, or would serve a shared floating IP, report that.
-/// 7. Report a successor that cannot run the balancer, has a stopped service unit, or fails a check of unknown kind.
+/// 7. Report a successor that cannot run the balancer, has a stopped service unit, fails a check of unknown kind,
+///    or has another fault than the impaired node.
 /// 8. Otherwise the successors are ready.
 /// </summary>
 internal sealed class TakeoverForecast(ClusterOverview overview)
@@ -78,7 +80,8 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
 
         // Step 7: problems of the successors that the placement does not show.
         List<(string Id, string Node)> starts = [.. after.Actions["start"]];
-        var problem = WithoutBalancer(starts, successors) ?? WithStoppedUnit(successors) ?? WithUnknownCheck(starts);
+        var problem = WithoutBalancer(starts, successors) ?? WithStoppedUnit(successors) ?? WithUnknownCheck(starts)
+            ?? WithAnotherFault(after, successors, owner);
         if (problem is not null)
         {
             return problem;
@@ -202,6 +205,27 @@ internal sealed class TakeoverForecast(ClusterOverview overview)
         select Finding.Warning(Reason.CheckFails, "A failover is in doubt",
             $"The check {check.Id} fails on {node}, and has no kind.", CheckFindings.AskForKind(check.Id))
             with { Forecast = Forecast.Unproved }).FirstOrDefault();
+
+    /// <summary>
+    /// A fault bans a node only if a healthier one proves it, and an impaired node proves nothing. A fault that both
+    /// have is reported for the active node already.
+    /// </summary>
+    private Finding? WithAnotherFault(Placement after, List<string> successors, string owner)
+    {
+        var total = _model.Impairments.Where(static l => l.ServesNobody).ToList();
+        var ownersKinds = total.Where(l => l.Node == owner).Select(static l => l.Kind).ToHashSet();
+        var other = total.Find(l => successors.Contains(l.Node) && !ownersKinds.Contains(l.Kind) && WouldMatter(l));
+        if (ownersKinds.Count == 0 || other is null)
+        {
+            return null;
+        }
+
+        return Finding.Warning(Reason.NoFailover, "A failover is in doubt", $"{ImpairmentText.Title(other)}.",
+            ImpairmentText.Advice(other)) with { Quote = other.Reason, Forecast = Forecast.Unproved };
+
+        bool WouldMatter(NodeImpairment l) =>
+            l.Resource == "" || after.NodesOf(ResourceIds.WithoutInstance(l.Resource)).Contains(l.Node);
+    }
 
     /// <summary>
     /// Reports that the floating IP follows the service's primary. Returns null if anything other than a role check
