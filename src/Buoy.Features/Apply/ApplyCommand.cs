@@ -81,6 +81,9 @@ internal static class ApplyCommand
     private static void PrintStatus(ApplyClient apply)
     {
         const int LagSeconds = 2, PollMs = 50;
+
+        // A check that has just failed waits up to a second in the balancer, and as long again in its daemon.
+        int patienceSeconds = apply.HasDownBackend ? 2 * LagSeconds : LagSeconds;
         bool IsSettled(ServiceSummary summary)
         {
             if (apply.HasDownBackend)
@@ -89,12 +92,12 @@ internal static class ApplyCommand
             }
 
             return summary.Served == true && !summary.Problems.Any(static problem =>
-                problem.Reason is "files_differ" or "not_replicated" or "standby_fails");
+                problem.Reason is "files_differ" or "not_replicated" or "standby_fails" or "backend_down");
         }
 
         var clock = Stopwatch.StartNew();
         var status = StatusCommand.Ask();
-        while (!IsSettled(status) && clock.Elapsed.TotalSeconds < LagSeconds)
+        while (!IsSettled(status) && clock.Elapsed.TotalSeconds < patienceSeconds)
         {
             Thread.Sleep(PollMs);
             status = StatusCommand.Ask();
