@@ -52,6 +52,9 @@ public sealed record BalancerDiagnostics(string Resource, bool Listens, string? 
 
     /// <summary>The host names that it lacks an address for, each with its server or its place.</summary>
     public IReadOnlyList<string>? Unresolved { get; init; }
+
+    /// <summary>The variables that it uses, and that the node's next process would get with another value.</summary>
+    public IReadOnlyList<string>? ChangedVariables { get; init; }
 }
 
 /// <summary>An address that the balancer has bound.</summary>
@@ -76,6 +79,9 @@ public sealed record CertificateDiagnostics(
     /// </summary>
     public string? Part { get; init; }
 
+    /// <summary>Why a client refuses it, whatever its dates are. Null if no reason is known.</summary>
+    public string? Refusal { get; init; }
+
     public bool IsValid(long now) => NotBefore <= now && now <= NotAfter;
 
     /// <summary>
@@ -86,7 +92,7 @@ public sealed record CertificateDiagnostics(
     {
         long life = NotAfter - NotBefore;
         long margin = Part == RevocationList ? Math.Min(TwoWeeks, life / 6) : Math.Min(FourWeeks, life / 4);
-        return !IsValid(now) || NotAfter - now < margin;
+        return Refusal is not null || !IsValid(now) || NotAfter - now < margin;
     }
 }
 

@@ -13,6 +13,9 @@ public readonly record struct LoadedCertificate(
     string File, long NotBefore, long NotAfter, bool IsUsed, string RenewalError)
 {
     public ExpiringPart Part { get; init; }
+
+    /// <summary>Why a client refuses it, or empty if none does. Null until the balancer has tried that.</summary>
+    public string? Refusal { get; init; }
 }
 
 /// <summary>What in a file expires. Released names and values never change.</summary>
@@ -65,6 +68,9 @@ public sealed record Inventory(
     /// <summary>Null if the balancer is of a release that does not report them.</summary>
     public IReadOnlyList<ServerLine>? Servers { get; init; }
 
+    /// <inheritdoc cref="Linux.Files.LoadedFiles.Variables"/>
+    public IReadOnlyDictionary<string, ulong> Variables { get; init; } = new Dictionary<string, ulong>();
+
     /// <summary>The balancer's <see cref="TlsOffer"/>s, which only an apply reads.</summary>
     public byte[] Offers { get; init; } = [];
 
@@ -76,7 +82,7 @@ public sealed record Inventory(
             List(() =>
                 new LoadedCertificate(r.ReadString(), r.ReadInt64(), r.ReadInt64(), r.ReadBoolean(), r.ReadString())),
             List(r.ReadString)) { Ports = r.ReadString(), Damage = List(r.ReadString) };
-        return inventory with
+        inventory = inventory with
         {
             Certificates = [.. inventory.Certificates.Select(c => c with { Part = (ExpiringPart)r.ReadByte() })],
             Offers = r.ReadBytes(r.ReadInt32()),
@@ -84,6 +90,17 @@ public sealed record Inventory(
             Closed = Optional(),
             Unresolved = Optional(),
             Servers = IsAtEnd() ? null : List(() => new ServerLine(r.ReadString(), r.ReadUInt64(), r.ReadBoolean())),
+        };
+        if (IsAtEnd())
+        {
+            return inventory;
+        }
+
+        return inventory with
+        {
+            Certificates =
+                [.. inventory.Certificates.Select(c => c with { Refusal = r.ReadBoolean() ? r.ReadString() : null })],
+            Variables = List(() => (r.ReadString(), r.ReadUInt64())).ToDictionary(),
         };
 
         bool IsAtEnd() => r.BaseStream.Position == body.Length;
@@ -133,6 +150,22 @@ public sealed record Inventory(
             w.Write(line.Name);
             w.Write(line.Digest);
             w.Write(line.KeepsState);
+        }
+
+        foreach (string? refusal in Certificates.Select(static c => c.Refusal))
+        {
+            w.Write(refusal is not null);
+            if (refusal is not null)
+            {
+                w.Write(refusal);
+            }
+        }
+
+        w.Write(Variables.Count);
+        foreach (var (name, digest) in Variables)
+        {
+            w.Write(name);
+            w.Write(digest);
         }
 
         return bytes.ToArray();

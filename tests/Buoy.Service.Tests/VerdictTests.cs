@@ -46,6 +46,16 @@ public sealed class VerdictTests
         Assert.Contains($"node=\"a\",file=\"/a.pem\"}} {end}\n", MetricsOf(Plain(), ring));
     }
 
+    [Theory]
+    [InlineData(true, Reason.CertificateInvalid)]
+    [InlineData(false, null)]
+    public void RefusedCertificate_CountsOnceItIsUsed(bool isUsed, Reason? reason)
+    {
+        CertificateDiagnostics refused = new("/a.pem", 0, 90 * Day, isUsed) { Refusal = "its chain lacks /CN=ca" };
+        var ring = With(Healthy with { Certificates = [refused, new("/b.pem", 0, 90 * Day, false)] });
+        Assert.Equal(reason, Judge(Plain(), ring).Problems.SingleOrDefault()?.Reason);
+    }
+
     [Fact]
     public void ExpiredRevocationList_CountsBesideAGoodCertificate()
     {
@@ -296,6 +306,17 @@ public sealed class VerdictTests
                 "Correct that on b; it checks again by itself.",
             ],
             Judge(cib).Problems.Select(static p => p.Advice));
+    }
+
+    [Theory]
+    [InlineData("route", "A failover is in doubt")]
+    [InlineData("gateway", "b is ready")]
+    public void Standby_WithAnotherFaultThanTheActiveNode_IsNotPromised(string kind, string forecast)
+    {
+        var cib = Plain();
+        cib.SetTransientAttribute("1", "a", NodeImpairment.NameOf("ip", "gateway"), "it does not respond");
+        cib.SetTransientAttribute("2", "b", NodeImpairment.NameOf("ip", kind), "there is none");
+        Assert.Equal(forecast, Of(cib).Forecasts["a"].Title);
     }
 
     [Fact]

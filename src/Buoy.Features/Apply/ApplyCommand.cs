@@ -54,7 +54,7 @@ internal static class ApplyCommand
             });
             if (!p.GetValue(dryRun))
             {
-                PrintStatus(client.HasDownBackend);
+                PrintStatus(client);
             }
 
             return true;
@@ -78,26 +78,35 @@ internal static class ApplyCommand
     }
 
     /// <summary>The nodes report their files and servers once a second, so the status can lag.</summary>
-    private static void PrintStatus(bool hasDownBackend)
+    private static void PrintStatus(ApplyClient apply)
     {
         const int LagSeconds = 2, PollMs = 50;
+
+        // A check that has just failed waits up to a second in the balancer, and as long again in its daemon.
+        int patienceSeconds = apply.HasDownBackend ? 2 * LagSeconds : LagSeconds;
         bool IsSettled(ServiceSummary summary)
         {
-            if (hasDownBackend)
+            if (apply.HasDownBackend)
             {
                 return summary.Problems.Any(static problem => problem.Reason == "backend_down");
             }
 
             return summary.Served == true && !summary.Problems.Any(static problem =>
-                problem.Reason is "files_differ" or "not_replicated" or "standby_fails");
+                problem.Reason is "files_differ" or "not_replicated" or "standby_fails" or "backend_down");
         }
 
         var clock = Stopwatch.StartNew();
         var status = StatusCommand.Ask();
-        while (!IsSettled(status) && clock.Elapsed.TotalSeconds < LagSeconds)
+        while (!IsSettled(status) && clock.Elapsed.TotalSeconds < patienceSeconds)
         {
             Thread.Sleep(PollMs);
             status = StatusCommand.Ask();
+        }
+
+        if (apply.HasUncheckedBackend && status.State == ServiceState.Ok)
+        {
+            Console.WriteLine("UNKNOWN: a backend's first checks have not ended. Run buoy status after them.");
+            return;
         }
 
         Console.WriteLine(StatusCommand.Lines(status).First());

@@ -89,7 +89,7 @@ public enum Reason
     /// <summary>Real clients are not accepted, are rejected, or get no response.</summary>
     ClientsFail,
 
-    /// <summary>A certificate, CA or revocation list has expired, or is not valid yet.</summary>
+    /// <summary>A certificate, CA or revocation list has expired or is not valid yet, or clients refuse it.</summary>
     CertificateInvalid,
 
     /// <summary>A certificate, CA or revocation list expires soon.</summary>
@@ -163,7 +163,7 @@ public enum Forecast
     Impossible,
 
     /// <summary>
-    /// A failover is in doubt, because a check without a kind fails on the node that would take over.
+    /// A failover is in doubt, because the node that would take over fails a check that bans it from nothing.
     /// </summary>
     Unproved,
 

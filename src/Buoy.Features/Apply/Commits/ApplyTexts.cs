@@ -74,6 +74,9 @@ internal static class ApplyTexts
             + $"To take back only the last of those: buoy apply --revision {beforeData.Number}\n";
     }
 
+    public static string Unproven(IReadOnlyList<string> backends) =>
+        $"the first checks have not confirmed a server of backend {Name(backends)} yet";
+
     public static string NoWayBack(ApplyFailure failure) => Lines(
         [.. failure.Reasons,
             "no files have served before, so the new ones stay; correct them and apply again"]);
