@@ -175,6 +175,7 @@ userlist staff
 @pytest.mark.parametrize("protocol", ["--http1.1", "--http2-prior-knowledge"], ids=["http1", "http2"])
 def test_only_the_service_lets_a_request_pass(protocol):
     bench = Bench("""  http-request forward-auth sso /check login /start?a=b header X-Team unless { path /public }
+  use_backend sso if { path /start }
 backend sso
   server dead 127.0.0.1:4179
   server alive 127.0.0.1:4180
@@ -228,11 +229,16 @@ frontend certified
         assert [identity_in(body) for body in bodies.splitlines()] == [identity] * 3
 
 
-def test_route_above_that_of_the_service_is_refused():
-    (WORK / "haproxy.cfg").write_text(FILE + "  use_backend web if { hdr(host) shop.test }\n" + recipe())
-    checked = subprocess.run([PROGRAM, "balancer", "-c", "-f", WORK / "haproxy.cfg"], capture_output=True, text=True,
-                             check=False)
-    assert checked.returncode == 1 and "this 'use_backend' must be the first one of 'https'" in checked.stderr
+def test_way_around_the_login_is_refused():
+    def refusal(lines):
+        (WORK / "haproxy.cfg").write_text(FILE + lines)
+        checked = subprocess.run([PROGRAM, "balancer", "-c", "-f", WORK / "haproxy.cfg"], capture_output=True,
+                                 text=True, check=False)
+        assert checked.returncode == 1
+        return checked.stderr
+
+    assert "must be the first one of 'https'" in refusal("  use_backend web if { hdr(host) shop.test }\n" + recipe())
+    assert "no 'use_backend sso' of 'https'" in refusal(re.sub(r".*use_backend.*\n", "", recipe()))
 
 
 @pytest.mark.skipif(not OAUTH2_PROXY, reason="oauth2-proxy is not on the PATH")

@@ -32,7 +32,7 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
             action.Backend = backend.Index;
             backend.IsLoginService = true;
             RefuseUnsupported(backend);
-            RefuseHiddenRoute(proxy, name, action);
+            RefuseWayAround(proxy, name, action, place);
         }
 
         foreach (var (proxy, _, _, place) in _actions.DistinctBy(static used => used.Proxy))
@@ -96,17 +96,30 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
     }
 
     /// <summary>
-    /// A rule lets the service's own pages pass without a login, because their route leads to the service. An earlier
-    /// route would lead them to an application, as <c>/oauth2/../admin</c>.
+    /// A rule lets the service's own pages pass without a login, because their route leads to the service. Without that
+    /// route, or below another, they would reach an application, as <c>/oauth2/../admin</c>.
     /// </summary>
-    private void RefuseHiddenRoute(ProxyBuilder proxy, string service, AuthAction action)
+    private void RefuseWayAround(ProxyBuilder proxy, string service, AuthAction action, SourcePlace place)
     {
         var rules = proxy.Settings.Rules;
-        bool hasExemption = rules.Request.Exists(rule => rule.Action == action && rule.Condition is not null);
-        if (hasExemption && rules.Backends.FindIndex(route => route.Name == service) is > 0 and int late)
+        if (!proxy.HasFrontend || !rules.Request.Exists(rule => rule.Action == action && rule.Condition is not null))
         {
-            context.AlertAt(rules.Backends[late].Place, $"this 'use_backend' must be the first one of '{proxy.Name}'. "
-                + $"Otherwise that of {rules.Backends[0].Place} takes requests that 'forward-auth' lets pass unasked.");
+            return;
+        }
+
+        int route = rules.Backends.FindIndex(route => route.Name == service);
+        if (route > 0)
+        {
+            context.AlertAt(rules.Backends[route].Place, $"this 'use_backend' must be the first one of '{proxy.Name}'. "
+                + $"Otherwise that of {rules.Backends[0].Place} may take requests that 'forward-auth' leaves out.");
+        }
+
+        bool mayReachService = route >= 0 || proxy.Settings.DefaultBackend == service
+            || rules.Backends.Exists(static other => other.Format is not null);
+        if (action.Login is ['/', ..] login && !mayReachService)
+        {
+            context.AlertAt(place, $"no 'use_backend {service}' of '{proxy.Name}' leads to the login at {login}. "
+                + "Add one for the paths that 'forward-auth' leaves out, or they reach your servers.");
         }
     }
 
