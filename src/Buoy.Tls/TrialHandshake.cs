@@ -32,8 +32,14 @@ public sealed unsafe class TrialHandshake : IDisposable
     /// False reads none from this machine, as a chroot requires. Only the certificate and its issuer are judged then,
     /// because clients may have a root of their own in the place of anything further up.
     /// </param>
-    public TrialHandshake(bool hasAuthorities = true)
+    /// <param name="securityLevel">That of the client, or null for this machine's.</param>
+    public TrialHandshake(bool hasAuthorities = true, int? securityLevel = null)
     {
+        if (securityLevel is { } level)
+        {
+            SSL_CTX_set_security_level(_client, level);
+        }
+
         _hasAuthorities = hasAuthorities;
         if (hasAuthorities)
         {

@@ -121,6 +121,21 @@ public sealed class SavedFileTests : IDisposable
         Assert.Matches(refusal ?? "^$", client.Judge(loaded).Refusal ?? "");
     }
 
+    [Theory]
+    [InlineData(1, "^$")]
+    [InlineData(2, "weak")]
+    public void SmallKey_IsRefused_OnlyAboveItsSecurityLevel(int level, string refusal)
+    {
+        Assert.Null(TlsLibrary.Problem);
+        using var key = RSA.Create(1024);
+        var request = new CertificateRequest("CN=www.a.test", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        using var made = request.CreateSelfSigned(_now.AddDays(-1), _now.AddDays(9));
+        string pem = $"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
+        using var loaded = TlsCertificate.Read(new(Encoding.ASCII.GetBytes(pem)), out _);
+        using var client = new TrialHandshake(hasAuthorities: false, level);
+        Assert.Matches(refusal, client.Judge(loaded!).Refusal ?? "");
+    }
+
     [Fact]
     public void PlaceholderOfAcme_IsNotRefused()
     {

@@ -23,7 +23,8 @@ internal sealed class CertificateVerdicts
         _refusals.TryGetValue(certificate, out string? refusal) ? refusal : null;
 
     /// <summary>Judges some of those that have no verdict yet. It begins with those that clients get.</summary>
-    public void JudgeSome(IEnumerable<TlsCertificate> loaded)
+    /// <param name="securityLevel">Who lowers <c>ssl-security-level</c> has clients that accept that.</param>
+    public void JudgeSome(IEnumerable<TlsCertificate> loaded, int? securityLevel)
     {
         var open = loaded.Where(c => RefusalOf(c) is null)
             .OrderByDescending(static c => c.WasRequested || c.WasDefault).ToList();
@@ -33,7 +34,7 @@ internal sealed class CertificateVerdicts
             return;
         }
 
-        using var client = new TrialHandshake(hasAuthorities: false);
+        using var client = new TrialHandshake(hasAuthorities: false, securityLevel);
         long end = EventLoop.Now + RoundMs;
         foreach (var certificate in open)
         {

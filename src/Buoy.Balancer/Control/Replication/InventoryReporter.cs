@@ -20,6 +20,9 @@ internal sealed class InventoryReporter(ControlPlane plane)
 
     private IEnumerable<BindConfig> Binds => Config.Binds.Where(b => !Config.Proxies[b.Proxy].Disabled);
 
+    private int? SecurityLevel =>
+        Config.Global.Kept.TryGetValue("ssl-security-level", out string? level) ? Language.Units.Atoi(level) : null;
+
     private IEnumerable<Tls.ListenerTlsContext> Listeners =>
         Binds.Select(static b => b.Tls?.Entrance).OfType<Tls.ListenerTlsContext>().Distinct();
 
@@ -72,7 +75,8 @@ internal sealed class InventoryReporter(ControlPlane plane)
         // The first report is made during the start, for which clients may be waiting.
         if (_sent is not null && (isDue || _verdicts.IsBehind))
         {
-            _verdicts.JudgeSome(Listeners.SelectMany(FilesOf).Select(file => Config.Certificates.Certificates[file]));
+            var loaded = Listeners.SelectMany(FilesOf).Select(file => Config.Certificates.Certificates[file]);
+            _verdicts.JudgeSome(loaded, SecurityLevel);
         }
 
         if (!isDue)
