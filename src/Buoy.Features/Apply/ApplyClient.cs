@@ -42,7 +42,8 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
 
         while (end.Question is { } question && Ask is not null)
         {
-            end = Agrees("Apply this change?") ? Follow(request with { Consent = question }) : new(ApplyTexts.Unchanged);
+            bool agrees = Agrees("Apply this change?");
+            end = agrees ? Follow(request with { Consent = question }) : new(ApplyTexts.Unchanged);
         }
 
         HasDownBackend = end.HasDownBackend;
@@ -65,14 +66,14 @@ internal sealed class ApplyClient(ControlConnection daemon, TextWriter output, T
         }
 
         var list = new RevisionList(only.Revisions);
-        if (list.LastChange is not { } undone || list.DataAfter(undone) is null)
+        if (list.LastChange is not { } undone || list.DataAfter(undone) is not { } data)
         {
             return;
         }
 
-        string files = string.Join(", ", undone.Changed ?? []);
-        output.Write(ApplyTexts.Undoes(undone, list));
-        if (!Agrees($"Take back the change of {files} from {undone.At.ToLocalTime():yyyy-MM-dd HH:mm}?"))
+        output.Write($"A list or a certificate has changed last. {ApplyTexts.WayBefore(data, list)}");
+        string made = $"{undone.At.ToLocalTime():yyyy-MM-dd HH:mm}";
+        if (!Agrees($"Keep it, and take back revision {undone.Number} of {made}?"))
         {
             throw new CibException(ControlStatus.Error, ApplyTexts.Unchanged);
         }

@@ -134,8 +134,8 @@ internal static class PauseCommand
         if (WithoutServers(task, [.. backends]) is [_, ..] empty)
         {
             // The status would say OK until the first client has failed.
-            HoldTask.Warn($"no server of {string.Join(", ", empty)} takes clients, so they get 503. buoy server list says "
-                + "why, and buoy server ready brings back those that were taken out");
+            HoldTask.Warn($"no server of {string.Join(", ", empty)} takes clients, so they get 503. "
+                + "buoy server list says why, and buoy server ready brings back those that were taken out");
             return;
         }
 

@@ -111,7 +111,7 @@ internal sealed class BalancerFindings(ClusterOverview o)
         from name in b.Balancer.ChangedVariables ?? []
         group name by b.Node into names
         select Warning(Reason.NotReplicated, $"${string.Join(", $", names.Distinct())} has changed on {names.Key}",
-            "Its balancer runs with the previous value. The next commit, restart or reboot loads the new one.",
+            "Its balancer runs with the previous value. The next reload, restart or reboot loads the new one.",
             $"Take the edit of /etc/default/haproxy or the unit back, or load it. On {names.Key}: buoy reload");
 
     private IEnumerable<Finding> FailedStandbys() =>

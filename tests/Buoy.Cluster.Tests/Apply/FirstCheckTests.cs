@@ -12,12 +12,10 @@ public sealed class FirstCheckTests
 
     private long _now;
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void SilentHost_IsAwaited(bool isNew)
+    [Fact]
+    public void SilentHost_OfANewBackend_IsAwaited()
     {
-        var result = Judge(isNew ? [] : [Down], () => _now < 2000 ? Pending : Down);
+        var result = Judge([], () => _now < 2000 ? Pending : Down);
         Assert.Equal((true, false), (result.HasDownBackend, result.HasUncheckedBackend));
         Assert.Empty(result.Failures);
     }
@@ -25,7 +23,7 @@ public sealed class FirstCheckTests
     [Fact]
     public void SlowHost_ThatPasses_NeedsNoWarning()
     {
-        var result = Judge([Down], () => _now < 2000 ? Pending : Up);
+        var result = Judge([Down], () => _now < 800 ? Pending : Up);
         Assert.Equal((false, false), (result.HasDownBackend, result.HasUncheckedBackend));
         Assert.Empty(result.Warnings);
     }
@@ -45,6 +43,13 @@ public sealed class FirstCheckTests
         var result = Judge([Down], static () => Pending with { Starting = 1 });
         Assert.True(result.HasDownBackend);
         Assert.InRange(_now, 0, 500);
+    }
+
+    [Fact]
+    public void BackendThatStaysSilent_DelaysAChangeByASecond_AndIsNotTakenForUp()
+    {
+        Assert.True(Judge([Down], static () => Pending).HasUncheckedBackend);
+        Assert.InRange(_now, 1000, 1400);
     }
 
     private TrialResult Judge(List<BackendCounts> before, Func<BackendCounts> count)

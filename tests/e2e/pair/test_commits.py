@@ -221,7 +221,7 @@ def test_undo_keeps_later_lists(start):
         b.buoy("reload")
     assert [r["number"] for r in revisions(a)] == [1, 2, 25, 26, 27]
     status, said = a.attempt("echo n | script -qec 'buoy apply --undo' /dev/null")
-    assert status == 1 and "buoy apply --revision 26" in said and "Take back the change of" in said, said
+    assert status == 1 and "buoy apply --revision 26" in said and "take back revision 2 of" in said, said
     all_serve(pair, "1 25")
     for version in 0, 1:
         a.buoy("apply", "--undo")

@@ -74,7 +74,7 @@ def test_apply_of_a_silent_server_does_not_end_with_ok(interval, last_line):
         said = active.shell("buoy apply")
         assert last_line in said.splitlines()[-1], said
         said = active.shell(f"sed -i s/:8008/:8009/ {HAPROXY_CFG}; buoy apply")
-        assert last_line in said.splitlines()[-1], said
+        assert said.splitlines()[-1].startswith("UNKNOWN") or "Backend new has no server" in said.splitlines()[-1], said
         said = active.shell(f"sed -i s/:8009/:8080/ {HAPROXY_CFG}; buoy apply")
         assert said.splitlines()[-1].startswith("OK"), said
 

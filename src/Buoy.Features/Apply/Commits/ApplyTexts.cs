@@ -65,14 +65,12 @@ internal static class ApplyTexts
 
     public static string Undoes(Revision undone, RevisionList list)
     {
-        if (list.Before(list.DataAfter(undone)) is not { } beforeData)
-        {
-            return $"This takes revision {undone.Number} back.\n";
-        }
-
-        return $"This takes revision {undone.Number} back, and keeps later lists and certificates.\n"
-            + $"To take back only the last of those: buoy apply --revision {beforeData.Number}\n";
+        string later = list.DataAfter(undone) is null ? "" : ", and keeps later lists and certificates";
+        return $"This takes revision {undone.Number} back{later}.\n";
     }
+
+    public static string WayBefore(Revision revision, RevisionList list) =>
+        $"To take that back: buoy apply --revision {list.Before(revision)?.Number}\n";
 
     public static string Unproven(IReadOnlyList<string> backends) =>
         $"the first checks have not confirmed a server of backend {Name(backends)} yet";

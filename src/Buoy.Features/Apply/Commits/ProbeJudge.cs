@@ -51,6 +51,9 @@ internal sealed class ProbeJudge
     private const int PollMs = 25, FirstWaitMs = 300, CheckWaitMs = 6000, FailoverSeconds = 30;
 
     /// <summary>A node ends its own watch sooner, unless its balancer is replaced again and again.</summary>
+
+    /// <summary>A repaired server passes at once. One that stays silent must not delay each later commit.</summary>
+    private const int RepairWaitMs = 1000;
     private const int ClientPollMs = 100, ClientWaitMs = 6000;
 
     private readonly IEnumerator<ProbeStep> _steps;
@@ -260,7 +263,9 @@ internal sealed class ProbeJudge
     {
         bool mayGoBack = Result!.Failures.Count > 0 || Result.Clients is not null;
         var awaited = _backends.Where(IsUnproven).Select(static b => b.Name).ToHashSet();
-        var checks = mayGoBack || awaited.Count == 0 ? [] : AwaitChecks(IsUnproven, _checksEndAt - _now);
+        bool awaitsNew = _backends.Exists(b => IsUnproven(b) && Earlier(b) is null);
+        long patience = awaitsNew ? _checksEndAt - _now : Math.Min(RepairWaitMs, _checksEndAt - _now);
+        var checks = mayGoBack || awaited.Count == 0 ? [] : AwaitChecks(IsUnproven, patience);
         foreach (var step in checks)
         {
             yield return step;

@@ -314,7 +314,6 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         void Reply(string json) => reply(new ControlResponse(ControlStatus.Ok, json));
     }
 
-    /// <inheritdoc/>
     /// <summary>Ends when the journal is on this node's disk, with the reason if it cannot be, or null.</summary>
     public Task<string?> AwaitSave()
     {
@@ -323,6 +322,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         return saved.Task;
     }
 
+    /// <inheritdoc/>
     public void Dispose() => _worker.Dispose();
 
     /// <summary>Returns why the request is refused, or null.</summary>
