@@ -281,6 +281,21 @@ def test_floating_ip_leaves_a_node_whose_login_service_has_died():
     require(40, lambda: first.attempt("buoy status")[1].startswith("CRITICAL"), "an alarm", 1)
 
 
+def test_password_needs_force_and_a_new_probe():
+    month = Month()
+    first, _ = month.nodes
+    first.shell(f"buoy probe add http://{WWW}/")
+    rule = "\thttp-request auth realm staff unless { http_auth(staff) }\n"
+    first.write(HAPROXY_CFG, CONFIG.replace("\tbind :80\n", f"\tbind :80\n{rule}")
+                + "userlist staff\n\tuser admin insecure-password secret\n")
+    assert "401" in refused(first, "buoy apply --yes")
+    first.shell("buoy apply --force")
+    first.shell(f"buoy probe add http://{WWW}/ --status 401")
+    first.shell("buoy status --wait", 90)
+    assert [get(month, f"http://{WWW}/", "-o/dev/null", "-w%{http_code}", *login)
+            for login in ((), ("-u", "admin:secret"))] == ["401", "200"]
+
+
 def test_rules_are_tested_without_private_keys():
     first, _ = Month().nodes
     first.shell(f"mkdir -p checkout/certs; {CERTIFICATE.format(WWW, 'checkout/public.pem', '/dev/null')}")
