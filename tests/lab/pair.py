@@ -176,6 +176,12 @@ class Pair:
         until("all nodes are members", lambda: all(self.members(n) == count for n in self.nodes))
         self.nodes[0].buoy("crm", "configure", text=self.resources)
         self.settle()
+        self._await_first_loads()
+
+    def _await_first_loads(self) -> None:
+        """A first start reads the disk, so an edit before it is no draft. Some scenarios' standbys cannot start."""
+        lists = [node.file("/run/buoy/balancer-haproxy.loaded") for node in self.balancers()]
+        system.until(5, lambda: all(file.exists() for file in lists), 0.02)
 
     @staticmethod
     def members(node: Node) -> int:

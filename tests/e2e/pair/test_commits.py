@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from lab import system
 from lab.pair import HEAD, HERE, get, until
 from lab.system import certificate, sh
 
@@ -182,6 +183,21 @@ def test_reload_on_a_standby_before_its_first_tree_is_a_commit(start):
     pair.passive.write("haproxy.cfg", config(1))
     pair.passive.buoy("reload")
     assert [served(node) for node in pair.nodes] == ["1 0", "1 0"]
+
+
+def test_file_that_comes_while_a_standby_makes_its_first_tree_is_a_draft(start):
+    """The edited configuration makes the standby check its disk, and a large map makes that take long."""
+    entries = "".join(f"key{n} value\n" for n in range(300_000))
+    rule = "  acl known path -f /mnt/etc/v.map\n"
+    pair = start(site(config(0, "frontend f\n", f"frontend f\n{rule}")) | {"v.map": "k 0\n" + entries})
+    standby, first = pair.passive, get(8443, tls=True)[2]
+    standby.write("haproxy.cfg", config(1))
+    # That file exists during a check. If the first tree is made already, the result must be the same.
+    system.until(3, standby.file("/run/buoy/files.out").exists, 0.01)
+    standby.write("certs/0.pem", certificate("draft"))
+    until("the edit is named", lambda: "has not committed the changes of" in complaint(pair.active))
+    pair.move()
+    assert (served(pair.active), get(8443, tls=True)[2]) == ("0 0", first)
 
 
 def test_reload_overwrites_no_edit_elsewhere(start):

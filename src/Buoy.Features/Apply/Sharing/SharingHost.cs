@@ -144,7 +144,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     {
         const int Ok = 0, Failed = 1;
         var setup = Setups.Find(s => s.Name == BalancerContext.NameOf(resource));
-        if (setup is null || (_services.Trees.Pointers[setup.Name] is null && !AwaitsFirstTree(setup)))
+        if (setup is null || (_services.Trees.Pointers[setup.Name] is null && !MayAwaitFirstTree(setup)))
         {
             done(null);
             return;
@@ -186,6 +186,8 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     }
 
     private bool AwaitsFirstTree(BalancerSetup setup) => !IsOff && HostOf(setup.Name).AwaitsFirstTree(setup);
+
+    private bool MayAwaitFirstTree(BalancerSetup setup) => !IsOff && HostOf(setup.Name).MayAwaitFirstTree(setup);
 
     public bool IsGoingBack(string balancer) =>
         !IsOff && _services.LogOf(balancer) is { AwaitsVerdict: true, Head.Run.Failure: not null };

@@ -52,21 +52,12 @@ internal sealed class TreeChoice(Commit head)
                 return builder.Capture(loaded, FileTree.Empty);
             }
 
-            // What was edited since the first start is a draft.
-            bool IsEdited(string path) => !KeepsFirstFiles && loaded?.Paths.Contains(path) == true
-                && loaded.ChecksumOf(path) != FileList.Checksum(path);
-            var shared = builder.Plan(version, FileTree.Empty, OwnFileRules.KeepDeclared).Entries;
-            var overlay = shared.Where(entry => IsEdited(entry.Key)).ToDictionary();
-            if (loaded is not null && !KeepsFirstFiles)
-            {
-                // So is a new file in a directory that was loaded.
-                var added = loaded.Paths.Where(Directory.Exists).SelectMany(Directory.GetFiles)
-                    .Except([.. loaded.Paths, .. loaded.Live])
-                    .Where(path => !shared.ContainsKey(path) && FilePaths.ChangedAt(path) > LoadedAt(builder));
-                added.ToList().ForEach(path => overlay[path] = new(TreeKind.Absent));
-            }
+            var overlay = OverDrafts(builder, version, loaded);
+            var tree = builder.Load(new(overlay), CheckTerms.Lenient).Tree;
 
-            return builder.Load(new(overlay), CheckTerms.Lenient).Tree;
+            // The check takes time, and has read what was edited meanwhile.
+            string? late = OverDrafts(builder, version, loaded).Keys.Except(overlay.Keys).FirstOrDefault();
+            return late is null ? tree : throw new FileChangedException(late);
         }
         catch (FileChangedException) when (tries > 1)
         {
@@ -79,7 +70,22 @@ internal sealed class TreeChoice(Commit head)
         }
     }
 
-    private static long LoadedAt(TreeBuilder builder) => FilePaths.ChangedAt(builder.Setup.LoadedList);
+    /// <summary>What was edited since the first start is a draft. Returns the entries that hide those files.</summary>
+    private Dictionary<string, TreeEntry> OverDrafts(TreeBuilder builder, FileSet version, FileList? loaded)
+    {
+        if (loaded is null || KeepsFirstFiles)
+        {
+            return [];
+        }
+
+        bool IsEdited(string path) => loaded.Paths.Contains(path) && loaded.ChecksumOf(path) != FileList.Checksum(path);
+        var shared = builder.Plan(version, FileTree.Empty, OwnFileRules.KeepDeclared).Entries;
+        var overlay = shared.Where(entry => IsEdited(entry.Key)).ToDictionary();
+        var added = loaded.Paths.Where(path => Directory.Exists(path) && !loaded.IsCurrentAt(path))
+            .SelectMany(Directory.GetFiles).Except([.. loaded.Paths, .. loaded.Live, .. shared.Keys]);
+        added.ToList().ForEach(path => overlay[path] = new(TreeKind.Absent));
+        return overlay;
+    }
 
     private OwnFileRules Rules(FileTree? basis)
     {
