@@ -186,10 +186,10 @@ def test_reload_on_a_standby_before_its_first_tree_is_a_commit(start):
 
 
 def test_file_that_comes_while_a_standby_makes_its_first_tree_is_a_draft(start):
-    """The edited configuration makes the standby check its disk, and a large map makes that take long."""
-    entries = "".join(f"key{n} value\n" for n in range(300_000))
-    rule = "  acl known path -f /mnt/etc/v.map\n"
-    pair = start(site(config(0, "frontend f\n", f"frontend f\n{rule}")) | {"v.map": "k 0\n" + entries})
+    """The edited configuration makes the standby check its disk, and a large list makes that take long."""
+    paths = "".join(f"/{n}\n" for n in range(300_000))
+    rule = "  acl known path -f /mnt/etc/paths\n"
+    pair = start(site(config(0, "frontend f\n", f"frontend f\n{rule}")) | {"paths": paths})
     standby, first = pair.passive, get(8443, tls=True)[2]
     standby.write("haproxy.cfg", config(1))
     # That file exists during a check. If the first tree is made already, the result must be the same.
