@@ -12,6 +12,8 @@ OTHER_LOAD = {"kept clients that POST": ("posting", 100, "/"), "HTTP/2 clients":
               "an HTTP/2 server": ("new", 20, "/http2"), "a server that closes": ("posting", 10, "/closing")}
 # The load can fill two cores. A queue of clients would then look like a leak, so few wait while growth is measured.
 FEW_WAITING = 50
+# On a full CPU the client's own queue delays its requests. The file's `timeout http-request` is 10 s.
+MAX_QUEUE_SECONDS = 8
 # HAProxy leaves none under this load.
 MAX_TIME_WAIT, MAX_GROWTH = 100, 1.5
 # New clients a second. Their number is capped while they wait, so a slow balancer would fail no request.
@@ -37,11 +39,12 @@ class Run:
                 if watches_status:
                     self.statuses.add(node.attempt("buoy status")[1].partition("\n")[0])
 
-    def let_new_clients_queue(self):
+    def let_new_clients_queue(self, served_per_second):
         """Returns the outcomes of the new clients so far."""
         first = self.new_clients
         first.stop()
-        self.new_clients = traffic.clients(self.site.client, "new", NEW_PER_SECOND, URL + "/")
+        waiting = min(traffic.MAX_WAITING, round(MAX_QUEUE_SECONDS * served_per_second))
+        self.new_clients = traffic.clients(self.site.client, "new", NEW_PER_SECOND, URL + "/", waiting)
         return first.result()
 
     def with_rate(self, work):
@@ -71,7 +74,7 @@ def test_endurance(record_property):
     early = run.cost_at(15)
     run.go_on_until(55)
     late, late_rate = run.with_rate(lambda: run.cost_at(65))
-    results = {"the first new clients": run.let_new_clients_queue()}
+    results = {"the first new clients": run.let_new_clients_queue(late_rate)}
     run.go_on_until(70)
     commands = [first.attempt(f"echo '# a change' >>{HAPROXY_CFG}; buoy apply")]
     run.go_on_until(90)
