@@ -236,7 +236,7 @@ def report(title: str, small: list[Round], large: list[Round]) -> None:
 
     if title.startswith(PUBLISHED):
         for column, rounds, name in ("1000", small, "Buoy"), ("10,000", large, "Buoy"), ("noise", large, "noise"):
-            record("control", title.removesuffix(", CPU ms"), column, ratios(rounds, name))
+            record("control", title.rpartition(", ")[0], column, ratios(rounds, name))
     cells = [title, f"{ours(large):.3g}", ratio(small, "Buoy"), ratio(large, "Buoy"), ratio(large, "noise"),
              f"{ours(large) / ours(small):.1f}"]
     if "before" in small[0]:

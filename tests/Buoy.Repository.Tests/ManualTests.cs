@@ -100,7 +100,7 @@ public sealed partial class ManualTests
     {
         Assert.InRange(Directory.GetFiles(Docs, "*.md").Sum(Words), 1, 26_300);
         Assert.InRange(Directory.GetFiles(Path.Combine(Docs, "reference"), "*.md").Sum(Words), 1, 37_400);
-        Assert.InRange(Words(Path.Combine(Docs, "dev", "figures.md")), 1, 2600);
+        Assert.InRange(Words(Path.Combine(Docs, "dev", "figures.md")), 1, 2700);
         Assert.InRange(Words(Readme), 1, 760);
     }
 
