@@ -175,7 +175,6 @@ userlist staff
 @pytest.mark.parametrize("protocol", ["--http1.1", "--http2-prior-knowledge"], ids=["http1", "http2"])
 def test_only_the_service_lets_a_request_pass(protocol):
     bench = Bench("""  http-request forward-auth sso /check login /start?a=b header X-Team unless { path /public }
-  use_backend sso if { path /start }
 backend sso
   server dead 127.0.0.1:4179
   server alive 127.0.0.1:4180
@@ -238,7 +237,8 @@ def test_way_around_the_login_is_refused():
         return checked.stderr
 
     assert "must be the first one of 'https'" in refusal("  use_backend web if { hdr(host) shop.test }\n" + recipe())
-    assert "no 'use_backend sso' of 'https'" in refusal(re.sub(r".*use_backend.*\n", "", recipe()))
+    for route in "", "  use_backend %[req.hdr(host)]\n":
+        assert "no 'use_backend sso' of 'https'" in refusal(re.sub(r".*use_backend.*\n", route, recipe()))
 
 
 @pytest.mark.skipif(not OAUTH2_PROXY, reason="oauth2-proxy is not on the PATH")

@@ -114,9 +114,10 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
                 + $"Otherwise that of {rules.Backends[0].Place} may take requests that 'forward-auth' leaves out.");
         }
 
-        bool mayReachService = route >= 0 || proxy.Settings.DefaultBackend == service
-            || rules.Backends.Exists(static other => other.Format is not null);
-        if (action.Login is ['/', ..] login && !mayReachService)
+        // A login beside the service's own path is its page. Any other may be the application's.
+        string directory = action.Path[..(action.Path.LastIndexOf('/') + 1)];
+        string login = action.Login ?? "";
+        if (route < 0 && directory != "/" && login.StartsWith(directory, StringComparison.Ordinal))
         {
             context.AlertAt(place, $"no 'use_backend {service}' of '{proxy.Name}' leads to the login at {login}. "
                 + "Add one for the paths that 'forward-auth' leaves out, or they reach your servers.");
