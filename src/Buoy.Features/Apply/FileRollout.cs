@@ -246,6 +246,7 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
             ReplacesBefore = isNewNode ? long.MaxValue : ofRun ?? missed,
             HasLostStore = job.Choice is { Installed: 0, IsFirstStart: false }
                 && _log.LastResultOf(Self) is { HasStarted: true },
+            Began = job.Choice is { Installed: 0, IsFirstStart: true } ? job.Choice.Began : null,
             Restores = run?.How is RevisionCause.Undo or RevisionCause.Return,
         };
     }

@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from lab import system
-from lab.pair import HEAD, HERE, get, until
+from lab import stack, system
+from lab.pair import HEAD, HERE, Node, Pair, get, until
 from lab.system import certificate, sh
 
 SITE = HEAD + f"""frontend f
@@ -200,6 +200,30 @@ def test_file_that_comes_while_a_standby_makes_its_first_tree_is_a_draft(start):
     assert (served(pair.active), get(8443, tls=True)[2]) == ("0 0", first)
 
 
+class LastNodeIsLate(Pair):
+    def __init__(self, switch, files):
+        self.switch, self.nodes = switch, [Node(switch, number, files) for number in (1, 2, 3)]
+        conf = stack.corosync_conf({node.name: node.address for node in self.nodes}, "token: 1000")
+        for node in self.nodes:
+            node.write(stack.COROSYNC_CONF, conf)
+            node.write(stack.AUTHKEY, bytes(range(256)), 0o400)
+        for node in self.nodes[:2]:
+            node.start_daemon()
+        until("two nodes are members", lambda: self.members(self.nodes[0]) == 2)
+        self.nodes[0].buoy("crm", "configure", text=self.resources)
+
+
+def test_node_that_starts_late_takes_no_commit_back(start):
+    a, _, late = start(site(), kind=LastNodeIsLate).nodes
+    until("the first commit", lambda: revisions(a))
+    a.write("v.map", "k 1\n")
+    a.buoy("reload")
+    late.start_daemon()
+    until("its disk follows", lambda: late.read("v.map") == "k 1\n")
+    late.buoy("reload")
+    assert (get(8080, "/version")[1], len(revisions(a))) == ("0 1", 2)
+
+
 def test_reload_overwrites_no_edit_elsewhere(start):
     pair = start(site())
     a, b = pair.active, pair.passive
@@ -324,6 +348,9 @@ def test_way_back_needs_no_room_and_no_other_node(start):
 
 def test_node_without_its_store_gets_the_revision_and_not_its_disk(start):
     pair = start(site())
+
+    # A commit ends when both nodes have it. Until the standby has one, its next start would be a first one.
+    pair.active.buoy("apply")
     a, b = pair.active, pair.crash(pair.passive)
     b.write("haproxy.cfg", config(7))
     sh(f"rm -r {b.mnt}/state/files {b.mnt}/state/journal")

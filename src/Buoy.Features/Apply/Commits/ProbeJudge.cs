@@ -50,10 +50,10 @@ internal sealed class ProbeJudge
 {
     private const int PollMs = 25, FirstWaitMs = 300, CheckWaitMs = 6000, FailoverSeconds = 30;
 
-    /// <summary>A node ends its own watch sooner, unless its balancer is replaced again and again.</summary>
-
     /// <summary>A repaired server passes at once. One that stays silent must not delay each later commit.</summary>
     private const int RepairWaitMs = 1000;
+
+    /// <summary>A node ends its own watch sooner, unless its balancer is replaced again and again.</summary>
     private const int ClientPollMs = 100, ClientWaitMs = 6000;
 
     private readonly IEnumerator<ProbeStep> _steps;

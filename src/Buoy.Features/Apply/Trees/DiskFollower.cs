@@ -17,6 +17,9 @@ internal sealed record DiskRules(long Time)
     /// <summary>It returns to an earlier revision.</summary>
     public bool Restores { get; init; }
 
+    /// <summary>For a node's first tree: the digests that the other nodes began with, which are no edits.</summary>
+    public IReadOnlyDictionary<string, string?>? Began { get; init; }
+
     public bool AlignsModes => ReplacesBefore is not null || Restores;
 
     /// <summary>For a way back: only these files, which the commit itself has written. The edit stays.</summary>
@@ -132,7 +135,7 @@ internal sealed class DiskFollower
             return rules.AlignsModes && isWritable;
         }
 
-        bool isServed = digest == (_before[path]?.Source ?? "");
+        bool isServed = digest == (_before[path]?.Source ?? rules.Began?.GetValueOrDefault(path) ?? "");
         if (rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
         {
             return false;

@@ -27,6 +27,10 @@ internal sealed class TreeChoice(Commit head)
     /// <summary>This node has yet to get an apply, which ends all undeclared differences.</summary>
     public bool IsWhole => head.History.WholeAt > Installed && !(IsFirstStart && KeepsFirstFiles);
 
+    /// <summary>By path: the digest that a file had before the commits that have changed it.</summary>
+    public Dictionary<string, string?> Began =>
+        head.History.InEffect().ToDictionary(static mark => mark.Path, static mark => mark.Was);
+
     public StoredTree Make(TreeBuilder builder, FileSet version)
     {
         var basis = builder.Served?.Files ?? (IsFirstStart ? FirstFiles(builder, version) : null);
@@ -56,7 +60,8 @@ internal sealed class TreeChoice(Commit head)
             var tree = builder.Load(new(overlay), CheckTerms.Lenient).Tree;
 
             // The check takes time, and has read what was edited meanwhile.
-            string? late = OverDrafts(builder, version, loaded).Keys.Except(overlay.Keys).FirstOrDefault();
+            string? late = OverDrafts(builder, version, loaded).Keys.Except(overlay.Keys)
+                .FirstOrDefault(path => tree[path] is not null);
             return late is null ? tree : throw new FileChangedException(late);
         }
         catch (FileChangedException) when (tries > 1)
@@ -105,7 +110,7 @@ internal sealed class TreeChoice(Commit head)
         }
 
         // A file that the other nodes began with too is shared, whatever they have made of it since.
-        var began = head.History.InEffect().ToDictionary(static mark => mark.Path, static mark => mark.Was);
+        var began = Began;
         return new((path, entry) => began.GetValueOrDefault(path) != entry.Source);
     }
 }
