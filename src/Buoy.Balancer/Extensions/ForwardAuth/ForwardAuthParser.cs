@@ -114,10 +114,11 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
                 + $"Otherwise that of {rules.Backends[0].Place} may take requests that 'forward-auth' leaves out.");
         }
 
-        // A login beside the service's own path is its page. Any other may be the application's.
-        string directory = action.Path[..(action.Path.LastIndexOf('/') + 1)];
+        // A login in the service's own top directory is its page. Any other may be the application's.
         string login = action.Login ?? "";
-        if (route < 0 && directory != "/" && login.StartsWith(directory, StringComparison.Ordinal))
+        bool isServicesPage = action.Path.Split('?')[0].Split('/') is [_, var top, _, ..]
+            && login.StartsWith($"/{top}/", StringComparison.Ordinal);
+        if (route < 0 && isServicesPage)
         {
             context.AlertAt(place, $"no 'use_backend {service}' of '{proxy.Name}' leads to the login at {login}. "
                 + "Add one for the paths that 'forward-auth' leaves out, or they reach your servers.");
