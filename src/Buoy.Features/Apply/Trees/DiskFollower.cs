@@ -135,7 +135,8 @@ internal sealed class DiskFollower
             return rules.AlignsModes && isWritable;
         }
 
-        bool isServed = digest == (_before[path]?.Source ?? rules.Began?.GetValueOrDefault(path) ?? "");
+        bool isAsOthersBegan = _before[path] is null && digest == rules.Began?.GetValueOrDefault(path);
+        bool isServed = isAsOthersBegan || digest == (_before[path]?.Source ?? "");
         if (rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
         {
             return false;
