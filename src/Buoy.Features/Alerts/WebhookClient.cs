@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text;
@@ -23,7 +24,7 @@ internal static class WebhookClient
             SslOptions = tls.Options(url.IdnHost),
             ConnectCallback = async (context, _) =>
             {
-                var stream = await Connect(context, limit.Token);
+                var stream = await Connect(context.DnsEndPoint, limit.Token);
                 isConnected = true;
                 return stream;
             },
@@ -67,25 +68,41 @@ internal static class WebhookClient
         return Encoding.UTF8.GetString(body, 0, reading.GetAwaiter().GetResult());
     }
 
-    /// <summary>By default .NET tries one address after the other, and a broken IPv6 route would use up the time.
+    /// <summary>
+    /// Tries IPv4 and IPv6 at once, or a broken route would use up the time. <see cref="ConnectAlgorithm.Parallel"/>
+    /// does so too, but reports whichever failure came last, even that of a family in which the host has no address.
     /// </summary>
-    private static async Task<Stream> Connect(SocketsHttpConnectionContext context, CancellationToken limit)
+    private static async Task<Stream> Connect(DnsEndPoint server, CancellationToken limit)
     {
-        var done = new TaskCompletionSource();
-        using var attempt = new SocketAsyncEventArgs { RemoteEndPoint = context.DnsEndPoint };
-        attempt.Completed += (_, _) => done.SetResult();
-        if (Socket.ConnectAsync(SocketType.Stream, ProtocolType.Tcp, attempt, ConnectAlgorithm.Parallel))
+        var addresses = await Dns.GetHostAddressesAsync(server.Host, limit);
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(limit);
+        var attempts = addresses.GroupBy(static address => address.AddressFamily)
+            .Select(family => Connect([.. family], server.Port, race)).ToList();
+        await Task.WhenAll((IEnumerable<Task>)attempts).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var connected = attempts.FindAll(static attempt => attempt.IsCompletedSuccessfully);
+        foreach (var slower in connected.Skip(1))
         {
-            await using var abort = limit.Register(() => Socket.CancelConnectAsync(attempt));
-            await done.Task;
+            await slower.Result.DisposeAsync();
         }
 
-        if (attempt.SocketError != SocketError.Success)
+        return await (connected.FirstOrDefault() ?? attempts[0]);
+    }
+
+    private static async Task<Stream> Connect(IPAddress[] addresses, int port, CancellationTokenSource race)
+    {
+        var socket = new Socket(addresses[0].AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
         {
-            throw new SocketException((int)attempt.SocketError);
+            await socket.ConnectAsync(addresses, port, race.Token);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
         }
 
-        return new NetworkStream(attempt.ConnectSocket!, ownsSocket: true);
+        await race.CancelAsync();
+        return new NetworkStream(socket, ownsSocket: true);
     }
 
     private static HttpRequestMessage Request(Uri url, WebhookRequest? post)

@@ -61,11 +61,20 @@ public sealed class AlertCourierTests : IDisposable
     }
 
     [Fact]
-    public async Task Server_ThatIsSilentOrGone_IsAFailure()
-    {
+    public async Task Server_ThatIsSilent_IsAFailure() =>
         Assert.Equal("no response within 1 s", await Deliver(RecipientKind.Webhook, $"http://{_server}/secret", 1));
-        _listener.Stop();
-        Assert.Equal("no connection (Connection refused)", await Deliver(RecipientKind.Webhook, $"http://{_server}/"));
+
+    /// <summary>The family without an address must never give the reason, whichever fails first.</summary>
+    [Theory]
+    [InlineData("127.0.0.1")]
+    [InlineData("localhost")]
+    public void Server_ThatIsGone_HasRefusedEachTime(string host)
+    {
+        using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var url = new Uri($"http://{host}:{((IPEndPoint)closed.LocalEndPoint!).Port}/");
+        var errors = Enumerable.Range(0, 200).Select(_ => WebhookClient.Call(url, null, 10).Error);
+        Assert.Equal(["no connection (Connection refused)"], errors.Distinct());
     }
 
     [Fact]
