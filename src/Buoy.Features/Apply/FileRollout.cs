@@ -226,11 +226,22 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
     private DiskRules RulesFor(Job job)
     {
         var run = job.Head.Run;
-        if (run?.Failure is not null)
+        if (run?.Failure is null)
         {
-            return new(job.Head.Id) { Only = _written.Run == run.Id ? _written.Paths : [] };
+            return RulesFor(job, run);
         }
 
+        if (_written.Run == run.Id)
+        {
+            return new(job.Head.Id) { Only = _written.Paths };
+        }
+
+        // This node has missed the commit that goes back, and perhaps good ones before it.
+        return RulesFor(job, null) with { Refused = run.Edits ?? [] };
+    }
+
+    private DiskRules RulesFor(Job job, ApplyRun? run)
+    {
         // The request's id is from before the disk was read, so a later edit stays.
         long? ofRun = run?.How is RevisionCause.Apply or RevisionCause.Return ? run.Id : null;
         bool isNewNode = _log.LastResultOf(Self) is not { HasStarted: true } && !job.Choice.IsFirstStart

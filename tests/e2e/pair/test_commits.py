@@ -68,6 +68,8 @@ def visit(path):
 
 
 def isolate(pair, node):
+    # A node that is cut off before it has fetched the cluster's first files commits its whole disk.
+    until("each has a tree", lambda: all(any(n.file("/var/lib/buoy/files/served").glob("*/at.*")) for n in pair.nodes))
     node.rules("input", f"ip saddr {pair.other(node).address} drop", table="ip split")
     node.rules("output", f"ip daddr {pair.other(node).address} drop", table="ip split2")
     until("both are alone", lambda: all(pair.members(each) == 1 for each in pair.nodes))
@@ -213,15 +215,55 @@ class LastNodeIsLate(Pair):
         self.nodes[0].buoy("crm", "configure", text=self.resources)
 
 
-def test_node_that_starts_late_takes_no_commit_back(start):
-    a, _, late = start(site(), kind=LastNodeIsLate).nodes
-    until("the first commit", lambda: revisions(a))
-    a.write("v.map", "k 1\n")
-    a.buoy("reload")
+def commit_changes(node):
+    """One file changes, one goes and one comes."""
+    node.write("v.map", "k 1\n")
+    node.file("/mnt/etc/certs/old.pem").unlink()
+    node.write("certs/new.pem", certificate("new"))
+    node.buoy("reload")
+
+
+def commit_and_go_back(node):
+    visit("/")
+    node.write("haproxy.cfg", config(1, ":7001", ":7999"))
+    assert "backend web had a server up" in node.refusal("reload")
+
+
+def follows_and_takes_nothing_back(late, other):
+    def disk(node):
+        return node.read("v.map"), sorted(file.name for file in node.file("/mnt/etc/certs").iterdir())
+
+    before = revisions(other)
     late.start_daemon()
-    until("its disk follows", lambda: late.read("v.map") == "k 1\n")
-    late.buoy("reload")
-    assert (get(8080, "/version")[1], len(revisions(a))) == ("0 1", 2)
+    until(lambda: f"its disk follows: {disk(late)}", lambda: disk(late) == ("k 1\n", ["a.pem", "new.pem"]))
+    late.attempt("buoy reload")
+    assert get(8080, "/version")[1] == "0 1"
+    assert [r["number"] for r in revisions(other)] == [r["number"] for r in before]
+    assert "own" not in complaint(other) and "differs" not in complaint(other)
+
+
+@pytest.mark.parametrize("head", ["commit", "way-back", "way-back-of-its-files"])
+def test_node_that_starts_late_takes_no_commit_back(start, head):
+    a, _, late = start(site() | {"certs/old.pem": certificate("old")}, kind=LastNodeIsLate).nodes
+    until("the first commit", lambda: revisions(a))
+    commit_changes(a)
+    if head != "commit":
+        commit_and_go_back(a)
+    if head == "way-back-of-its-files":
+        late.write("haproxy.cfg", a.read("haproxy.cfg"))
+    follows_and_takes_nothing_back(late, a)
+
+
+def test_node_that_returns_after_a_way_back_takes_no_commit_back(start):
+    pair = start(site() | {"certs/old.pem": certificate("old")})
+    a, away = pair.active, pair.passive
+    a.buoy("apply")
+    away.cut_power()
+    until("it is alone", lambda: pair.members(a) == 1)
+    commit_changes(a)
+    commit_and_go_back(a)
+    away.power_on()
+    follows_and_takes_nothing_back(away, a)
 
 
 def test_reload_overwrites_no_edit_elsewhere(start):

@@ -25,6 +25,9 @@ internal sealed record DiskRules(long Time)
     /// <summary>For a way back: only these files, which the commit itself has written. The edit stays.</summary>
     public IReadOnlySet<string>? Only { get; init; }
 
+    /// <summary>For a way back: the edits that it takes back. They stay on each disk that has them.</summary>
+    public IReadOnlyList<ChangedFile> Refused { get; init; } = [];
+
     /// <summary>The commit has read these from this disk. Any other content is a later edit, even the served one.
     /// </summary>
     public IReadOnlySet<string>? ReadHere { get; init; }
@@ -52,7 +55,7 @@ internal sealed class DiskFollower
         var all = open(version);
         var items = version.Items.DistinctBy(static item => item.Path).ToDictionary(static item => item.Path);
         var changed = after.ChangedSince(before).ToHashSet();
-        var paths = changed.Union(notes.Paths);
+        var paths = changed.Union(notes.Paths).Union(rules.Began?.Keys ?? []);
         if (rules.AlignsModes)
         {
             paths = paths.Union(after.Entries.Keys).Union(DiskEdits.Find(builder).Select(static edit => edit.Path));
@@ -137,7 +140,8 @@ internal sealed class DiskFollower
 
         bool isAsOthersBegan = _before[path] is null && digest == rules.Began?.GetValueOrDefault(path);
         bool isServed = isAsOthersBegan || digest == (_before[path]?.Source ?? "");
-        if (rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
+        bool isRefused = rules.Refused.Any(edit => edit.Path == path && edit.Digest == digest);
+        if (isRefused || rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
         {
             return false;
         }

@@ -109,8 +109,11 @@ internal sealed class TreeChoice(Commit head)
             return OwnFileRules.KeepAll;
         }
 
-        // A file that the other nodes began with too is shared, whatever they have made of it since.
+        // A file that the other nodes began with too is shared, whatever they have made of it since. So is one that
+        // they have tried and taken back.
         var began = Began;
-        return new((path, entry) => began.GetValueOrDefault(path) != entry.Source);
+        var takenBack = head.History.Marks.Where(static mark => mark.IsTakenBack).ToList();
+        return new((path, entry) => began.GetValueOrDefault(path) != entry.Source
+            && !takenBack.Exists(mark => mark.Path == path && mark.Digest == entry.Source));
     }
 }
