@@ -6,22 +6,21 @@ namespace Buoy.Simulation.Cluster;
 /// <summary>Stories of whole clusters. More: <c>./buoy sim --cluster --seeds N</c>.</summary>
 public sealed class ClusterSweepTests(ITestOutputHelper output)
 {
-    private const int Seeds = 50;
-
     [Theory]
-    [InlineData(1)]
-    [InlineData(51, Traits = [LongAttribute.Trait, "sweeps"])]
-    [InlineData(101, Traits = [LongAttribute.Trait, "sweeps"])]
-    [InlineData(151, Traits = [LongAttribute.Trait, "sweeps"])]
-    public void Stories_KeepEveryInvariant(int from)
+    [InlineData(1, 20)]
+    [InlineData(21, 60, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(81, 60, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(141, 60, Traits = [LongAttribute.Trait, "sweeps"])]
+    public void Stories_KeepEveryInvariant(int from, int count)
     {
-        var seeds = Enumerable.Range(from, Seeds).Except(KnownFailures()).ToList();
+        var seeds = Enumerable.Range(from, count).Except(KnownFailures()).ToList();
         var (totals, failures) = ClusterStory.Many(seeds, ClusterCommand.Setup);
         output.WriteLine(totals.ToString());
         Assert.True(failures.Count == 0, $"{failures.Count} stories failed\n" + string.Join('\n', failures.Take(10)));
     }
 
     [Fact]
+    [Long(Tier.Sweeps)]
     public void Forecasts_NameTheNodeThatServesAfterAPowerCut()
     {
         var (totals, failures) = ClusterStory.Many(1, 40, ForecastJudge.Setup);

@@ -13,8 +13,8 @@ public sealed class ImpairedScenarioTests
     private static readonly ClusterSetup Three = ClusterSetup.ThreeNodes with { TokenMs = 3000 };
 
     [Theory]
-    [InlineData(1, 10)]
-    [InlineData(11, 20, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(1, 5)]
+    [InlineData(6, 25, Traits = [LongAttribute.Trait, "sweeps"])]
     public void DrawnScenarios_KeepEveryInvariant(int from, int seeds) =>
         Assert.Empty(ClusterStory.Many(from, seeds, ClusterCommand.Impaired).Failures);
 

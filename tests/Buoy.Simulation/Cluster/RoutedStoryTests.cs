@@ -9,9 +9,9 @@ public sealed class RoutedStoryTests
         ClusterSetup.ThreeNodes with { Announce = AnnounceKind.Route, IsShared = true, TokenMs = 3000 };
 
     [Theory]
-    [InlineData(1, 24)]
-    [InlineData(25, 23, Traits = [LongAttribute.Trait, "sweeps"])]
-    [InlineData(48, 23, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(1, 10)]
+    [InlineData(11, 30, Traits = [LongAttribute.Trait, "sweeps"])]
+    [InlineData(41, 30, Traits = [LongAttribute.Trait, "sweeps"])]
     public void Stories_KeepEveryInvariant(int from, int count) =>
         Assert.Empty(ClusterStory.Many(from, count, ClusterCommand.Routed).Failures);
 

@@ -12,9 +12,11 @@ public sealed class WithdrawalTests
         Announce = AnnounceKind.Route, IsShared = true, TokenMs = 3000, Order = "Optional",
     };
 
-    [Fact]
-    public void DrawnScenarios_KeepEveryInvariant() =>
-        Assert.Empty(ClusterStory.Many(1, 20, ClusterCommand.AllActive).Failures);
+    [Theory]
+    [InlineData(1, 6)]
+    [InlineData(7, 14, Traits = [LongAttribute.Trait, "sweeps"])]
+    public void DrawnScenarios_KeepEveryInvariant(int from, int seeds) =>
+        Assert.Empty(ClusterStory.Many(from, seeds, ClusterCommand.AllActive).Failures);
 
     [Fact]
     public void Node_ThatIsSilentWithoutAMajority_LosesItsShare() =>
