@@ -241,6 +241,13 @@ def test_way_around_the_login_is_refused():
         assert "no 'use_backend sso' of 'https'" in refusal(re.sub(r".*use_backend.*\n", route, recipe()))
 
 
+def test_application_that_is_its_own_login_needs_no_route():
+    rule = "http-request forward-auth web /auth/check login /auth/login unless { path_beg /auth/ }"
+    (WORK / "haproxy.cfg").write_text(f"{FILE}  {rule}\n")
+    checked = subprocess.run([PROGRAM, "balancer", "-c", "-f", WORK / "haproxy.cfg"], capture_output=True, check=False)
+    assert checked.returncode == 0, checked.stderr
+
+
 @pytest.mark.skipif(not OAUTH2_PROXY, reason="oauth2-proxy is not on the PATH")
 def test_single_sign_on_with_oauth2_proxy():
     run(["openssl", "genrsa", "-out", WORK / "key", "2048"])

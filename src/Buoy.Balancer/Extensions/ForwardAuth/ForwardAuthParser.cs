@@ -118,7 +118,8 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
         string login = action.Login ?? "";
         bool isServicesPage = action.Path.Split('?')[0].Split('/') is [_, var top, _, ..]
             && login.StartsWith($"/{top}/", StringComparison.Ordinal);
-        if (route < 0 && isServicesPage)
+        bool isOnlyBackend = proxy.Settings.DefaultBackend == service && rules.Backends.Count == 0;
+        if (route < 0 && isServicesPage && !isOnlyBackend)
         {
             context.AlertAt(place, $"no 'use_backend {service}' of '{proxy.Name}' leads to the login at {login}. "
                 + "Add one for the paths that 'forward-auth' leaves out, or they reach your servers.");
