@@ -231,13 +231,15 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
             return RulesFor(job, run);
         }
 
-        if (_written.Run == run.Id)
+        // A node that has missed the failed commit may have missed good ones too. An undo carries no edit to spare.
+        bool mayHaveEdit = job.Choice.Installed == job.Head.Parent
+            && run.How is not (RevisionCause.Undo or RevisionCause.Return);
+        if (!mayHaveEdit)
         {
-            return new(job.Head.Id) { Only = _written.Paths };
+            return RulesFor(job, null);
         }
 
-        // This node has missed the commit that goes back, and perhaps good ones before it.
-        return RulesFor(job, null) with { Refused = run.Edits ?? [] };
+        return new(job.Head.Id) { Only = _written.Run == run.Id ? _written.Paths : [] };
     }
 
     private DiskRules RulesFor(Job job, ApplyRun? run)
@@ -259,6 +261,8 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
                 && _log.LastResultOf(Self) is { HasStarted: true },
             Began = job.Choice is { Installed: 0, IsFirstStart: true } ? job.Choice.Began : null,
             Restores = run?.How is RevisionCause.Undo or RevisionCause.Return,
+            HasRejectedEdit = job.Choice.Installed != job.Head.Parent && job.Head.History.Marks
+                .Any(mark => mark.IsTakenBack && mark.Node == Self && mark.Commit == job.Choice.Installed),
         };
     }
 

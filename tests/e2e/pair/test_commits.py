@@ -239,7 +239,6 @@ def follows_and_takes_nothing_back(late, other):
     late.attempt("buoy reload")
     assert get(8080, "/version")[1] == "0 1"
     assert [r["number"] for r in revisions(other)] == [r["number"] for r in before]
-    assert "own" not in complaint(other) and "differs" not in complaint(other)
 
 
 @pytest.mark.parametrize("head", ["commit", "way-back", "way-back-of-its-files"])

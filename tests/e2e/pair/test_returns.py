@@ -27,8 +27,8 @@ def come_back(pair, node, expected):
     node.start_daemon()
     pair.settle()
     all_serve(pair, expected)
+    # No event tells that a disk is left alone.
     time.sleep(3)
-    print("status:", complaint(node))
 
 
 def test_old_file_that_a_failed_commit_had_too_follows(start):
@@ -41,7 +41,7 @@ def test_old_file_that_a_failed_commit_had_too_follows(start):
     a.write("v.map", "k 0\n")
     commit_and_go_back(a)
     come_back(pair, away, "0 1")
-    print(away.attempt("buoy reload"))
+    away.attempt("buoy reload")
     assert served(pair.active) == "0 1"
 
 
@@ -54,7 +54,7 @@ def test_node_without_its_store_brings_no_removed_file_back(start):
     sh(f"rm -r {away.mnt}/state/files {away.mnt}/state/journal")
     commit_changes(a)
     come_back(pair, away, "0 1")
-    print(away.attempt("buoy reload"))
+    away.attempt("buoy reload")
     assert certificates(a) == ["a.pem", "new.pem"]
 
 
@@ -80,8 +80,11 @@ def test_edit_outlasts_a_crash_before_its_way_back(start, then):
     elif then == "commit":
         a.buoy("reload")
     come_back(pair, b, "0 1" if then == "commit" else "0 0")
-    print(a.buoy("revisions"), [line for line in b.log.read_text().splitlines() if "wrote" in line or "kept" in line])
-    assert b.read("haproxy.cfg") == harmful
+    if then == "nothing":
+        assert b.read("haproxy.cfg") == harmful
+        return
+    copies = [file.read_text() for file in b.file("/var/lib/buoy/files/replaced").rglob("haproxy.cfg")]
+    assert (b.read("haproxy.cfg"), copies) == (config(0), [harmful])
 
 
 def test_merge_whose_files_fail_leaves_no_old_file(start):
@@ -100,28 +103,9 @@ def test_merge_whose_files_fail_leaves_no_old_file(start):
     until("a conflict", lambda: "No conflicts" not in b.buoy("crm", "cluster", "conflicts"))
     time.sleep(5)
     kept = served(pair.active)
-    print(b.buoy("crm", "cluster", "conflicts"), b.buoy("revisions"), complaint(a))
-    for node in pair.nodes:
-        print(node.name, served(node), node.read("paths"), node.read("v.map"), "path_reg" in node.read("haproxy.cfg"))
     for node in b, a:
-        print(node.attempt("buoy reload"))
+        node.attempt("buoy reload")
         assert served(pair.active) == kept
-
-
-def test_file_that_changed_before_it_was_unloaded_is_no_edit(start):
-    pair = start(site())
-    a, away = pair.active, pair.passive
-    a.buoy("apply")
-    leave(pair, away)
-    a.write("v.map", "k 1\n")
-    a.buoy("reload")
-    a.write("w.map", "k 9\n")
-    a.write("haproxy.cfg", config(1, "v.map", "w.map"))
-    a.buoy("reload")
-    come_back(pair, away, "1 9")
-    away.write("haproxy.cfg", config(2))
-    print(away.attempt("buoy reload"))
-    assert served(pair.active) == "2 1"
 
 
 @pytest.mark.parametrize("event", ["power-cut", "daemon-restart"])

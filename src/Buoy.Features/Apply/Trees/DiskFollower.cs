@@ -25,8 +25,8 @@ internal sealed record DiskRules(long Time)
     /// <summary>For a way back: only these files, which the commit itself has written. The edit stays.</summary>
     public IReadOnlySet<string>? Only { get; init; }
 
-    /// <summary>For a way back: the edits that it takes back. They stay on each disk that has them.</summary>
-    public IReadOnlyList<ChangedFile> Refused { get; init; } = [];
+    /// <summary>This node's last commit has gone back without it, so what it has served is an edit again.</summary>
+    public bool HasRejectedEdit { get; init; }
 
     /// <summary>The commit has read these from this disk. Any other content is a later edit, even the served one.
     /// </summary>
@@ -44,6 +44,9 @@ internal sealed class DiskFollower
 
     private readonly Dictionary<string, DiskNote> _notes = [];
     private readonly List<string> _written = [], _unwritable = [];
+
+    /// <summary>The files that need no copy when they are replaced.</summary>
+    private readonly FileTree _stored;
     private readonly FileTree _before;
 
     public DiskFollower(
@@ -51,10 +54,17 @@ internal sealed class DiskFollower
         Func<FileSet, FileInstaller> open)
     {
         _before = before;
+        _stored = rules.HasRejectedEdit ? FileTree.Empty : before;
         Notes = notes;
         var all = open(version);
         var items = version.Items.DistinctBy(static item => item.Path).ToDictionary(static item => item.Path);
         var changed = after.ChangedSince(before).ToHashSet();
+        if (rules.HasLostStore)
+        {
+            // A further file in a loaded directory may be one that a commit has removed.
+            changed.UnionWith(DiskEdits.Find(builder).Select(static edit => edit.Path));
+        }
+
         var paths = changed.Union(notes.Paths).Union(rules.Began?.Keys ?? []);
         if (rules.AlignsModes)
         {
@@ -104,8 +114,8 @@ internal sealed class DiskFollower
     /// <returns>For people: where the copies of replaced edits are. Null if there are none.</returns>
     public string? Write()
     {
-        string? kept = Installer.KeepEdits(item => _before[item.Path] is { IsOwn: false } served
-            && served.Source == item.Digest && _before.Version != "");
+        string? kept = Installer.KeepEdits(item => _stored[item.Path] is { IsOwn: false } served
+            && served.Source == item.Digest && _stored.Version != "");
         Installer.Install();
         _written.ForEach(Notes.Remove);
         Notes.Save();
@@ -140,8 +150,7 @@ internal sealed class DiskFollower
 
         bool isAsOthersBegan = _before[path] is null && digest == rules.Began?.GetValueOrDefault(path);
         bool isServed = isAsOthersBegan || digest == (_before[path]?.Source ?? "");
-        bool isRefused = rules.Refused.Any(edit => edit.Path == path && edit.Digest == digest);
-        if (isRefused || rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
+        if (rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
         {
             return false;
         }
