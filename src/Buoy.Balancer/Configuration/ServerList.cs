@@ -32,7 +32,8 @@ public sealed class ServerList : IReadOnlyList<ServerConfig>
     public ServerConfig this[int index] => _items[index];
 
     /// <summary>A snapshot of the servers, for a loop that must not allocate.</summary>
-    internal ReadOnlySpan<ServerConfig> Span => _used.Servers;
+    /// <remarks>The implicit conversion would make the native compiler emit a segment type for every span.</remarks>
+    internal ReadOnlySpan<ServerConfig> Span => _used.Servers.AsSpan();
 
     /// <summary>For collection expressions.</summary>
     public static ServerList Create(ReadOnlySpan<ServerConfig> servers) => new(servers.ToArray());
