@@ -10,6 +10,7 @@ public sealed class RoomTests
         ["Buoy.Linux"] = [],
         ["Buoy.Http"] = [],
         ["Buoy.Metrics"] = [],
+        ["Buoy.LeanLinq"] = [],
         ["Buoy.Network"] = ["Buoy.Linux"],
         ["Buoy.Tls"] = ["Buoy.Linux"],
         ["Buoy.Splice"] = ["Buoy.Linux"],

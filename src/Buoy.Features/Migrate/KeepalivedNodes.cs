@@ -29,7 +29,8 @@ internal static class KeepalivedNodes
         }
         else
         {
-            var addresses = networks.SelectMany(static n => n.Peers.Prepend(n.Own)).OfType<string>().Distinct()
+            var addresses = networks.SelectMany(static n => n.Peers.Prepend<string?>(n.Own)).OfType<string>()
+                .Distinct()
                 .OrderBy(static a => Convert.ToHexString(IPAddress.Parse(a).GetAddressBytes()), StringComparer.Ordinal);
             nodes = [.. addresses.Select(static (a, i) => new KeepalivedNode($"node{i + 1}", a, null))];
         }
