@@ -8,7 +8,6 @@ namespace Buoy.Simulation;
 public sealed class SweepTests(ITestOutputHelper output)
 {
     private const int Seeds = 500;
-    private const int FullSeeds = 100;
 
     [Theory]
     [InlineData(0, 1)]
@@ -20,9 +19,9 @@ public sealed class SweepTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(1 + (FullSeeds / 2), Traits = [LongAttribute.Trait, "sweeps"])]
-    public void Sweep_OfFullSeeds_KeepsEveryInvariant(int from) => Sweep(from, FullSeeds / 2, brief: false);
+    [InlineData(1, 10)]
+    [InlineData(11, 90, Traits = [LongAttribute.Trait, "sweeps"])]
+    public void Sweep_OfFullSeeds_KeepsEveryInvariant(int from, int seeds) => Sweep(from, seeds, brief: false);
 
     private void Sweep(int from, int seeds, bool brief)
     {
