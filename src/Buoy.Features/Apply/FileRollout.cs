@@ -231,9 +231,9 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
             return RulesFor(job, run);
         }
 
-        // A node that has missed the failed commit may have missed good ones too. An undo carries no edit to spare.
+        // A node that has missed the failed commit may have missed good ones too. An undo or a merge carries no edit.
         bool mayHaveEdit = job.Choice.Installed == job.Head.Parent
-            && run.How is not (RevisionCause.Undo or RevisionCause.Return);
+            && run.How is RevisionCause.Apply or RevisionCause.Reload or RevisionCause.Runtime;
         if (!mayHaveEdit)
         {
             return RulesFor(job, null);

@@ -87,18 +87,19 @@ def test_edit_outlasts_a_crash_before_its_way_back(start, then):
     assert (b.read("haproxy.cfg"), copies) == (config(0), [harmful])
 
 
-def test_merge_whose_files_fail_leaves_no_old_file(start):
+@pytest.mark.parametrize("last", ["active", "passive"])
+def test_merge_whose_files_fail_leaves_no_old_file(start, last):
     rule = "  acl known path -f /mnt/etc/paths\n"
     text = config(0, "frontend f\n", f"frontend f\n{rule}")
     pair = start(site(text) | {"paths": "/a\n"})
-    a, b = pair.nodes
+    a, b = pair.active, pair.passive
     a.buoy("apply")
     isolate(pair, a)
     b.write("paths", "/a(\n")
-    b.buoy("reload")
     a.write("haproxy.cfg", text.replace("known path", "known path_reg"))
     a.write("v.map", "k 1\n")
-    a.buoy("reload")
+    for node in (b, a) if last == "active" else (a, b):
+        node.buoy("reload")
     heal(pair, a)
     until("a conflict", lambda: "No conflicts" not in b.buoy("crm", "cluster", "conflicts"))
     time.sleep(5)
