@@ -59,7 +59,8 @@ internal sealed class TreeChoice(Commit head)
             var overlay = OverDrafts(builder, version, loaded);
             var tree = builder.Load(new(overlay), CheckTerms.Lenient).Tree;
 
-            // The check takes time, and has read what was edited meanwhile.
+            // The check takes time, and has read what was edited meanwhile. The first start may have ended meanwhile.
+            loaded ??= FileList.Read(builder.Setup.LoadedList);
             string? late = OverDrafts(builder, version, loaded).Keys.Except(overlay.Keys)
                 .FirstOrDefault(path => tree[path] is not null);
             return late is null ? tree : throw new FileChangedException(late);
