@@ -1,10 +1,11 @@
 """
 What monitoring and deployment tools cost, beside HAProxy 3.4: listings, pages, changes and DNS, each with 1000 and
-10,000 servers and entries. The programs take turns, and a second HAProxy gives the noise. The growth is Buoy's cost at
-the large size divided by that at the small one. Needs root and tests/originals.sh.
+10,000 servers and entries. The programs and the sizes take turns, and a second HAProxy gives the noise. The growth is
+Buoy's cost at the large size divided by that at the small one. Needs root and tests/originals.sh.
 """
 import argparse
 import contextlib
+import itertools
 import os
 import socket
 import statistics
@@ -22,11 +23,14 @@ from lab.system import DEPLOYED, PROGRAM, WORK, Failure, require, sh
 from large import HAPROXY, cpu_ms, megabytes
 
 SIZES, SERVERS_EACH, TURN_SECONDS, DNS_PORT, DNS_SECONDS = (1000, 10_000), 10, 0.1, 5353, 2
-MAP, LIST = WORK / "map", WORK / "list"
+# Each balancer runs in the directory of its size.
+MAP, LIST = "map", "list"
 # The rows of the manual.
 PUBLISHED = ("`show stat`,", "`show stat json`", "the statistics page,", "`show table`,", "`set weight`",
              "`add server`", "the peak", "the slowest", "DNS")
-Round = dict[str, float]
+# A program's name, and a size.
+Key = tuple[str, int]
+Round = dict[Key, float]
 Rows = dict[str, list[Round]]
 
 
@@ -124,8 +128,8 @@ def address(number: int) -> str:
 
 
 def with_servers(size: int) -> str:
-    MAP.write_text("".join(f"host{n}.test {n}\n" for n in range(size)))
-    LIST.write_text("".join(f"{address(n)}\n" for n in range(size)))
+    (WORK / str(size) / MAP).write_text("".join(f"host{n}.test {n}\n" for n in range(size)))
+    (WORK / str(size) / LIST).write_text("".join(f"{address(n)}\n" for n in range(size)))
     servers = "".join(f"  server s{n} 127.0.0.1:{9000 + n}\n" for n in range(SERVERS_EACH))
     backends = "".join(f"backend b{n}\n  balance roundrobin\n{servers}" for n in range(size // SERVERS_EACH))
     return (f"  acl known hdr(host),map({MAP}) -m found\n  acl listed src -f {LIST}\n{backends}"
@@ -140,7 +144,7 @@ def fill_table(balancer: Balancer, size: int) -> None:
 
 def with_names(size: int) -> str:
     servers = "".join(f"  server s{n} host{n}.test:80 resolvers r resolve-prefer ipv4 init-addr none\n"
-                      for n in range(size))
+                      for n in range(size // 10))
     return f"backend named\n{servers}resolvers r\n  nameserver n 127.0.0.1:{DNS_PORT}\n  timeout resolve 1s\n"
 
 
@@ -157,21 +161,22 @@ def serve_names() -> None:
 
 
 @contextlib.contextmanager
-def running(sections: str, options: argparse.Namespace) -> Iterator[dict[str, Balancer]]:
+def running(sections: Callable[[int], str], options: argparse.Namespace) -> Iterator[dict[Key, Balancer]]:
     commands = {"HAProxy": [HAPROXY, "-q"], "noise": [HAPROXY, "-q"]}
     for name, program in ("Buoy", PROGRAM), ("before", options.before):
         if program:
             commands[name] = ["env", f"NEWEST_PROGRAM={program}", HAPROXY, "balancer"]
     with contextlib.ExitStack() as cleanup:
         balancers = {}
-        for port, (name, command) in enumerate(commands.items(), 8000):
-            (WORK / f"{port}.cfg").write_text(head(port, options.threads) + sections)
-            process = subprocess.Popen([DEPLOYED, *command, "-db", "-f", WORK / f"{port}.cfg"],
-                                       stderr=subprocess.DEVNULL)
+        for port, (name, size) in enumerate(itertools.product(commands, SIZES), 8000):
+            (WORK / str(size)).mkdir(exist_ok=True)
+            (WORK / f"{port}.cfg").write_text(head(port, options.threads) + sections(size))
+            process = subprocess.Popen([DEPLOYED, *commands[name], "-db", "-f", WORK / f"{port}.cfg"],
+                                       cwd=WORK / str(size), stderr=subprocess.DEVNULL)
             cleanup.callback(process.wait)
             cleanup.callback(process.kill)
-            balancers[name] = Balancer(process.pid, port)
-            require(60, balancers[name].is_up, f"{name} serves", 0.05)
+            balancers[name, size] = Balancer(process.pid, port)
+            require(60, balancers[name, size].is_up, f"{name} serves", 0.05)
         # What a program puts off until its first tick belongs to the start.
         time.sleep(1.5)
         yield balancers
@@ -201,63 +206,63 @@ def slowest_client(balancer: Balancer, action: Action) -> float:
     return 1000 * max(waits)
 
 
-def measure_servers(size: int, options: argparse.Namespace) -> Rows:
+def measure_servers(options: argparse.Namespace) -> Rows:
     rounds = range(options.rounds)
-    with running(with_servers(size), options) as balancers:
-        for balancer in balancers.values():
+    with running(with_servers, options) as balancers:
+        for (_, size), balancer in balancers.items():
             fill_table(balancer, size)
-        rows = {f"{title}, CPU ms": [{name: cost(b, action) for name, b in balancers.items()} for _ in rounds]
+        rows = {f"{title}, CPU ms": [{key: cost(b, action) for key, b in balancers.items()} for _ in rounds]
                 for title, action in ACTIONS.items() if options.only in title}
-        rows["the peak of memory, MB"] = [{name: megabytes(b.pid, "VmHWM") for name, b in balancers.items()}]
+        rows["the peak of memory, MB"] = [{key: megabytes(b.pid, "VmHWM") for key, b in balancers.items()}]
         rows["the slowest client during `show stat`, ms"] = [
-            {name: slowest_client(b, ACTIONS["`show stat`"]) for name, b in balancers.items()} for _ in rounds]
+            {key: slowest_client(b, ACTIONS["`show stat`"]) for key, b in balancers.items()} for _ in rounds]
     return rows
 
 
-def measure_names(size: int, options: argparse.Namespace) -> Rows:
-    with running(with_names(size // 10), options) as balancers:
+def measure_names(options: argparse.Namespace) -> Rows:
+    with running(with_names, options) as balancers:
         found = []
         for _ in range(options.rounds):
-            before = {name: cpu_ms(b.pid) for name, b in balancers.items()}
+            before = {key: cpu_ms(b.pid) for key, b in balancers.items()}
             time.sleep(DNS_SECONDS)
-            found.append({name: (cpu_ms(b.pid) - before[name]) / DNS_SECONDS for name, b in balancers.items()})
+            found.append({key: (cpu_ms(b.pid) - before[key]) / DNS_SECONDS for key, b in balancers.items()})
     return {"DNS for a tenth of the servers each second, CPU ms": found}
 
 
-def report(title: str, small: list[Round], large: list[Round]) -> None:
-    def ours(rounds: list[Round]) -> float:
-        return statistics.median(found["Buoy"] for found in rounds)
+def report(title: str, rounds: list[Round]) -> None:
+    small, large = SIZES
 
-    def ratios(rounds: list[Round], name: str) -> list[float]:
-        return [found[name] / found["HAProxy"] for found in rounds]
+    def ratios(name: str, size: int) -> list[float]:
+        return [found[name, size] / found["HAProxy", size] for found in rounds]
 
-    def ratio(rounds: list[Round], name: str) -> str:
-        return cell(ratios(rounds, name))
+    def growth(name: str) -> str:
+        return f"{statistics.median(found[name, large] / found[name, small] for found in rounds):.1f}"
 
+    columns = {"1000": ratios("Buoy", small), "10,000": ratios("Buoy", large), "noise": ratios("noise", large)}
     if title.startswith(PUBLISHED):
-        for column, rounds, name in ("1000", small, "Buoy"), ("10,000", large, "Buoy"), ("noise", large, "noise"):
-            record("control", title.rpartition(", ")[0], column, ratios(rounds, name))
-    cells = [title, f"{ours(large):.3g}", ratio(small, "Buoy"), ratio(large, "Buoy"), ratio(large, "noise"),
-             f"{ours(large) / ours(small):.1f}"]
-    if "before" in small[0]:
-        cells += [ratio(small, "before"), ratio(large, "before")]
+        for column, values in columns.items():
+            record("control", title.rpartition(", ")[0], column, values)
+    ours = statistics.median(found["Buoy", large] for found in rounds)
+    cells = [title, f"{ours:.3g}", *map(cell, columns.values()), growth("Buoy"), growth("HAProxy")]
+    if ("before", small) in rounds[0]:
+        cells += [cell(ratios("before", size)) for size in SIZES]
     print(f"| {' | '.join(cells)} |")
 
 
 def measure(options: argparse.Namespace) -> None:
     sh("ip link set lo up")
     threading.Thread(target=serve_names, daemon=True).start()
-    sizes: list[Rows] = [{} for _ in SIZES]
-    for rows, size in zip(sizes, SIZES, strict=True):
-        if any(options.only in title for title in ACTIONS):
-            rows.update(measure_servers(size, options))
-        if options.only in "DNS":
-            rows.update(measure_names(size, options))
+    rows: Rows = {}
+    if any(options.only in title for title in ACTIONS):
+        rows.update(measure_servers(options))
+    if options.only in "DNS":
+        rows.update(measure_names(options))
     titles = [f"nbthread {options.threads}, {options.rounds} rounds", "Buoy, large", "small, to HAProxy",
-              "large, to HAProxy", "noise", "growth", *(["before, small", "before, large"] if options.before else [])]
+              "large, to HAProxy", "noise", "growth", "HAProxy's growth",
+              *(["before, small", "before, large"] if options.before else [])]
     print(f"| {' | '.join(titles)} |\n{'| --- ' * len(titles)}|")
-    for title in sizes[0]:
-        report(title, sizes[0][title], sizes[1][title])
+    for title, rounds in rows.items():
+        report(title, rounds)
 
 
 def main() -> None:
