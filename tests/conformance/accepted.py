@@ -55,7 +55,8 @@ def reason_for(cell: Cell) -> str | None:
 if __name__ == "__main__":
     print(PAGE.read_text().partition(MARK)[0] + MARK, end="")
     topic = None
-    for entry in sorted(DIFFERENCES, key=lambda entry: list(TOPICS).index(entry["topic"])):
+    by_reason = {entry["reason"]: entry for entry in DIFFERENCES}
+    for entry in sorted(by_reason.values(), key=lambda entry: list(TOPICS).index(entry["topic"])):
         if topic != (topic := entry["topic"]):
             print(f"\n## {TOPICS[topic]}")
         text = "- " + " ".join(entry["reason"].split())
