@@ -193,7 +193,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             WriteProcess(before, plane.Info.Items(plane.Situation(), now));
         }
 
-        var tables = ReadProxies(query, now);
+        var tables = ReadProxies(query);
         if ((scopes & ScrapeScopes.Resolver) != 0)
         {
             WriteResolvers(after);
@@ -216,14 +216,14 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             first.Length + tables.Sum(static t => t.Length) + last.Length);
     }
 
-    private ScrapeTable[] ReadProxies(ScrapeQuery query, long now)
+    private ScrapeTable[] ReadProxies(ScrapeQuery query)
     {
         Section frontends = new(Frontends, ProxyStates, query);
         Section listeners = new(Listeners, ListenerStates, query);
         Section backends = new(Backends, ProxyStates, query);
         Section servers = new(Servers, ServerStates, query);
         var counts = new Dictionary<string, int>();
-        foreach (var r in plane.Statistics.Rows(now, details: false))
+        foreach (var r in plane.Statistics.Rows(details: false))
         {
             var (section, scope) = r.Type switch
             {

@@ -4,6 +4,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.State;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
 
@@ -24,21 +25,20 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
 
     /// <summary>
     /// All rows, in HAProxy's order: frontend, servers, backend of each proxy. A row is valid only until the next one
-    /// is read.
+    /// is read. Each has its own time, because a listing's reader may be slow, and rates go on meanwhile.
     /// </summary>
-    /// <param name="now">The current time in ms.</param>
     /// <param name="details">Includes addresses, cookies and algorithms, for operators and <c>show-legends</c>.</param>
     /// <param name="only">The one proxy to report, or null for all.</param>
     /// <param name="row">The object that is filled, if the caller has one to spare.</param>
     public IEnumerable<StatRow> Rows(
-        long now, bool details, ProxyRuntime? only = null, bool withServers = true, StatRow? row = null)
+        bool details, ProxyRuntime? only = null, bool withServers = true, StatRow? row = null)
     {
         row ??= new();
         foreach (var p in (only is null ? proxies : [only]).Where(p => !p.Config.Disabled))
         {
             if (p.Config.HasFrontend)
             {
-                yield return Frontend(row, p, now);
+                yield return Frontend(row, p, EventLoop.Now);
             }
 
             if (p.Config.SocketStats)
@@ -53,14 +53,13 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             {
                 foreach (var s in p.Servers)
                 {
-                    // A listing's reader may be slow, so the server may have changed since the first row.
-                    yield return Server(row, s, Math.Max(now, s.Health.LastChange), details);
+                    yield return Server(row, s, EventLoop.Now, details);
                 }
             }
 
             if (p.Config.HasBackend)
             {
-                yield return Backend(row, p, Math.Max(now, p.LastChange), details);
+                yield return Backend(row, p, EventLoop.Now, details);
             }
         }
     }

@@ -134,7 +134,7 @@ public sealed class StatsService : ILocalService
         var stats = page.Stats!;
         var spare = new StatRow();
         var tables = _plane.Proxies.Where(p => IsInScope(p.Config, page, wanted))
-            .Select(p => _plane.Cli.Rows(EventLoop.Now, stats.ShowLegends, p, spare).Where(wanted.Filter.Shows));
+            .Select(p => _plane.Cli.Rows(stats.ShowLegends, p, spare).Where(wanted.Filter.Shows));
         var rows = tables.SelectMany(static table => table);
         return wanted.Format switch
         {

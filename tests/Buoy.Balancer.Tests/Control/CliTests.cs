@@ -42,6 +42,44 @@ public sealed class CliTests
     }
 
     [Fact]
+    public void Listing_ThatFitsIntoTheSocket_NeedsNoReaderBeforeTheNextCommand()
+    {
+        using var d = new Scratch();
+        var servers = Enumerable.Range(0, 500).Select(static n => ModelBuilder.Server($"s{n}", 81));
+        var config = new ModelBuilder(d["log"], d["s"]).Proxy("b", ProxyKind.Backend, null, [.. servers]).Build();
+        using var rig = new ControlRig(config).Start();
+        using var silent = Connect(d["s"]);
+        silent.Send("show stat; set weight b/s0 7\n"u8);
+        Assert.True(SpinWait.SpinUntil(() => Weight().StartsWith('7'), TimeSpan.FromSeconds(8)));
+        silent.Shutdown(SocketShutdown.Send);
+        Assert.InRange(CliClient.ReadAll(silent).Length, 90_000, 160_000);
+
+        string Weight()
+        {
+            using var s = Connect(d["s"]);
+            s.Send("get weight b/s0\n"u8);
+            return CliClient.ReadAll(s);
+        }
+    }
+
+    [Fact]
+    public void Rate_InALateRowOfAListing_IsThatOfItsOwnTime()
+    {
+        using var d = new Scratch();
+        using var rig = new ControlRig(Config(d));
+        using var rows = rig.Plane.Statistics.Rows(details: false, withServers: false).GetEnumerator();
+        Assert.True(rows.MoveNext());
+        long now = EventLoop.Now;
+        rig.Plane.Proxies[1].BackendRate.Tick(0, now - 1000);
+        rig.Plane.Proxies[1].BackendRate.Tick(1000, now);
+        SpinWait.SpinUntil(() => EventLoop.Now >= now + 100);
+
+        Assert.True(rows.MoveNext());
+        Assert.Equal("1000", $"{rows.Current["rate_max"]}");
+        Assert.InRange(int.Parse($"{rows.Current["rate"]}", System.Globalization.CultureInfo.InvariantCulture), 0, 900);
+    }
+
+    [Fact]
     public void Prompt_TurnsOnAndOff()
     {
         using var d = new Scratch();

@@ -24,7 +24,7 @@ public sealed class SharedTotalsTests
         {
             _ = receiver.Take(after, isLate: false);
             receiver.Continue();
-            return [.. standby.Plane.Statistics.Rows(0, details: false).Take(2).Select(receiver.Complete)
+            return [.. standby.Plane.Statistics.Rows(details: false).Take(2).Select(receiver.Complete)
                 .Select(static row => $"{row["svname"]} {row["bin"]} {row["econ"]}")];
         }));
 

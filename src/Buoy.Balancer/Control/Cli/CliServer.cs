@@ -136,9 +136,8 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     internal void Replicate(int fd) => (Replica ??= new RuntimeReplica(loop, plane)).Attach(fd);
 
     /// <summary>The rows of the statistics, with what was counted before a failover.</summary>
-    internal IEnumerable<Stats.StatRow> Rows(
-        long now, bool details, ProxyRuntime? only = null, Stats.StatRow? spare = null) =>
-        plane.Statistics.Rows(now, details, only, row: spare).Select(row => Replica?.Totals.Complete(row) ?? row);
+    internal IEnumerable<Stats.StatRow> Rows(bool details, ProxyRuntime? only = null, Stats.StatRow? spare = null) =>
+        plane.Statistics.Rows(details, only, row: spare).Select(row => Replica?.Totals.Complete(row) ?? row);
 
     private void Start(CliSession s)
     {

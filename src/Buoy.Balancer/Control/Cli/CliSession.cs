@@ -50,6 +50,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     private readonly Queue<string[]> _commands = [];
     private EventLoop.LoopTimer? _wait;
     private Listing? _listing;
+    private EventLoop.LoopTimer? _nextSlice;
     private bool _inputEnded;
     private bool _anyLine;
     private int _commandLines;
@@ -167,6 +168,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _closed = true;
         _idle?.Cancel();
         _wait?.Cancel();
+        _nextSlice?.Cancel();
         Abandon?.Invoke();
         if (_followed is not null)
         {
@@ -197,14 +199,6 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 
     private void OnReady(PollEvents events)
     {
-        if (_listing is not null && _sent == _output.WrittenCount)
-        {
-            var rest = new StringBuilder();
-            ContinueListing(rest);
-            Work(rest);
-            return;
-        }
-
         if (_writing)
         {
             Write();
@@ -419,6 +413,14 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         }
     }
 
+    private void NextSlice()
+    {
+        _nextSlice = null;
+        var rest = new StringBuilder();
+        ContinueListing(rest);
+        Work(rest);
+    }
+
     /// <param name="response">The text that comes before the slice. It gets what comes after it.</param>
     private void ContinueListing(StringBuilder response)
     {
@@ -466,12 +468,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             int n = Stream.Send(_output.WrittenSpan[_sent..]);
             if (n == -ControlSocket.EAgain)
             {
-                if (!_writing)
-                {
-                    _writing = true;
-                    loop.Modify(fd, PollEvents.Writable);
-                }
-
+                _writing = true;
+                loop.Modify(fd, PollEvents.Writable);
                 return;
             }
 
@@ -483,9 +481,10 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _sent = 0;
         if (_listing is not null)
         {
+            // A Unix socket counts as writable only while three quarters of it are free, so this waits for no event.
             _output.ResetWrittenCount();
             _writing = true;
-            loop.Modify(fd, PollEvents.Writable);
+            _nextSlice ??= loop.Schedule(0, NextSlice);
             return;
         }
 

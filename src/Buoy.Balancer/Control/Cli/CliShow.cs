@@ -90,7 +90,7 @@ internal static class CliShow
         }
 
         var filter = new ServerFilter(rest.Contains("up"), rest.Contains("no-maint"));
-        var rows = c.Plane.Cli.Rows(EventLoop.Now, c.Session.Granted >= CliLevel.Operator, only)
+        var rows = c.Plane.Cli.Rows(c.Session.Granted >= CliLevel.Operator, only)
             .Where(r => IsAskedFor(r, type, sid) && filter.Shows(r));
         if (filter.HidesAny)
         {

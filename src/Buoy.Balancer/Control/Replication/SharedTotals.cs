@@ -82,7 +82,7 @@ internal sealed class SharedTotals(ControlPlane plane)
             return;
         }
 
-        foreach (var row in plane.Statistics.Rows(EventLoop.Now, details: false))
+        foreach (var row in plane.Statistics.Rows(details: false))
         {
             if (_last.TryGetValue(NameOf(row), out string? text))
             {
@@ -107,7 +107,7 @@ internal sealed class SharedTotals(ControlPlane plane)
 
             _activity[index] = activity;
             List<string> words = ["_totals"];
-            words.AddRange(plane.Statistics.Rows(EventLoop.Now, details: false, only: p, withServers: false)
+            words.AddRange(plane.Statistics.Rows(details: false, only: p, withServers: false)
                 .SelectMany(WordsOf));
             words.AddRange(p.Servers.SelectMany(WordsOf));
             yield return new Change(Journal.KeyOf("totals", $"{p.Config.Kind} {p.Config.Name}"), [.. words]);
