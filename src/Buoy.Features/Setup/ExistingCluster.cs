@@ -171,6 +171,11 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         return [.. ResourceQueries.NodesOf(new StatusView(facts.Cib, DateTimeOffset.Now), resource.Id)];
     }
 
+    /// <summary>Whether a balancer on the floating IP's node has yet to report its bind lines.</summary>
+    public bool AwaitsBinds(string floating) => HasBalancer && OwnersOf(floating) is [_, ..] owners
+        && !(facts!.Membership.Evidence ?? [])
+            .Any(node => owners.Contains(node.Node) && node.Balancers.Any(static b => b.Binds is not null));
+
     public string WhoServes(string floating)
     {
         string address = floating.Split('/')[0];
@@ -178,6 +183,13 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         if (nodes.Count == 0)
         {
             return $"{address} is configured, but no node serves it yet; buoy status says why";
+        }
+
+        // A balancer also starts if its bind lines have only other addresses.
+        var problems = new Verdict(new(facts!, DateTimeOffset.Now), []).Problems;
+        if (problems.FirstOrDefault(static p => p.Reason == Reason.NoListener) is { } problem)
+        {
+            return $"{address} is configured, but no node serves it yet: {problem.Title}\n{problem.Advice}".TrimEnd();
         }
 
         return $"{address} is served by {(nodes.Contains(facts!.Membership.NodeName) ? "this node" : nodes[0])}";

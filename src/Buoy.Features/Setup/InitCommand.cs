@@ -353,6 +353,18 @@ internal static class InitCommand
                 .Select(static a => $"found {a}, expected another address of the family of --address").FirstOrDefault();
     }
 
+    private static ExistingCluster AwaitBinds(ExistingCluster cluster, string floating)
+    {
+        const int PauseMs = 200, MaxTries = 25;
+        for (int tries = 0; tries < MaxTries && cluster.AwaitsBinds(floating); tries++)
+        {
+            Thread.Sleep(PauseMs);
+            cluster = ExistingCluster.Find();
+        }
+
+        return cluster;
+    }
+
     /// <param name="wanted">The floating IP, and that of the servers' segment.</param>
     private static int Finish(string[] wanted, bool isRouted, bool alone, SitePlan? site)
     {
@@ -365,7 +377,7 @@ internal static class InitCommand
 
         if (wanted is [var floating, ..])
         {
-            Console.WriteLine(existing.WhoServes(floating));
+            Console.WriteLine(AwaitBinds(existing, floating).WhoServes(floating));
         }
 
         if (wanted is [var front, var gateway])
