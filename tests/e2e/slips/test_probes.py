@@ -110,7 +110,7 @@ def test_forced_apply_stays_and_its_repair_is_not_hindered(scene):
     assert "To go back: buoy apply --undo" in output and output.splitlines()[-1].startswith("CRITICAL"), output
     assert re.search("expected status 200 from .*, and got status 403, since 20", passive.attempt("buoy status")[1])
     assert apply(active, DENY.replace("30s", "31s"))[0] == 0
-    code, output = apply(active, WEB)
+    code, output = apply(active, WEB, options="--yes")
     assert code == 0 and output.splitlines()[-1].startswith("OK"), output
     assert "--force" in refusal(active, "buoy apply --undo")
 
