@@ -45,6 +45,9 @@ public sealed class BalancerContext
     /// <summary>Null in a daemon that has no state directory. Its balancers then load the disk.</summary>
     public Balancer.ServedTrees? Served { get; set; }
 
+    /// <summary>Called when <see cref="Setups"/> has got a further resource, which is at its probe.</summary>
+    public Action Added { get; set; } = static () => { };
+
     /// <summary>Called when a new process of a resource listens, and has left its list of loaded files.</summary>
     public Action<string> Loaded { get; set; } = static _ => { };
 
@@ -124,8 +127,13 @@ public sealed class BalancerContext
             return;
         }
 
+        bool isNew = !_setups.ContainsKey(resource);
         _setups[resource] = setup;
         _withOtherProgram.Remove(resource);
+        if (isNew)
+        {
+            Added();
+        }
     }
 }
 

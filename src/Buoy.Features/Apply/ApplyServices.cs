@@ -54,6 +54,21 @@ internal sealed record ApplyServices(
     /// <summary>For the worker.</summary>
     public DiskNotes NotesOf(string name) => _notes.GetOrAdd(name, _ => new(Trees.Pointers.DirectoryOf(name)));
 
+    /// <summary>For the worker: a renamed resource goes on with what it has served on this node.</summary>
+    public void CopyTree(string name, string newName)
+    {
+        var pointers = Trees.Pointers;
+        if (pointers[newName] is not null || pointers[name] is not { } pointer || Trees.Served(name) is not { } served)
+        {
+            return;
+        }
+
+        var copy = Trees.Save(newName, served.Files);
+        NotesOf(name).CopyTo(NotesOf(newName));
+        pointers[newName] = pointer with { Tree = copy.Name };
+        pointers.Flush(newName);
+    }
+
     /// <summary>For the worker: the resource's next start is a first one.</summary>
     public void DropTrees(string name)
     {

@@ -32,7 +32,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
 
     public void OnView() => _deletions.Doubt();
 
-    /// <summary>Called once a second.</summary>
+    /// <summary>Called once a second, and before a new balancer's first start.</summary>
     /// <param name="setups">The balancers of the CIB that this node knows.</param>
     public void Observe(XElement cib, List<BalancerSetup> setups, ClusterState cluster)
     {
@@ -92,15 +92,29 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
     /// <summary>The revisions keep their order, and the last one becomes the new name's head.</summary>
     private void Rename(string name, string newName)
     {
-        var log = services.LogOf(newName);
-        if (log.Head is null or { IsStart: true, Parent: 0 } && _renamed.Add(name))
+        if (!_renamed.Add(name))
         {
-            var revisions = services.LogOf(name).Revisions;
-            log.Publish([.. revisions.All]);
-            if (revisions.Current is { Version: not null } current)
-            {
-                hostOf(newName).Adopt(current);
-            }
+            return;
+        }
+
+        Run(() => services.CopyTree(name, newName));
+        var log = services.LogOf(newName);
+        if (log.Head is not (null or { IsStart: true, Parent: 0 }))
+        {
+            return;
+        }
+
+        var old = services.LogOf(name);
+        var revisions = old.Revisions;
+        log.Publish([.. revisions.All]);
+        foreach (var refusal in old.Refusals.OldestFirst)
+        {
+            log.Publish(refusal);
+        }
+
+        if (revisions.Current is { Version: not null } current)
+        {
+            hostOf(newName).Adopt(current);
         }
     }
 

@@ -541,6 +541,25 @@ def test_merge_whose_files_fail_leaves_no_old_file(start, last):
         assert served(pair.active) == kept
 
 
+def test_renewal_that_lost_in_a_failed_merge_can_be_applied_again(start):
+    text = config(0, "frontend f\n", "frontend f\n  acl known path -f /mnt/etc/paths\n")
+    text = text.replace("/mnt/etc/certs", OUTSIDE)
+    pair = start(site(text) | {"paths": "/a\n", OUTSIDE: certificate("a")})
+    a, b = pair.active, pair.passive
+    a.buoy("apply")
+    isolate(pair, a)
+    b.write("paths", "/a(\n")
+    b.write(OUTSIDE, renewed := certificate("a"))
+    a.write("haproxy.cfg", text.replace("known path", "known path_reg"))
+    for node in a, b:
+        node.buoy("reload")
+    heal(pair, a)
+    until("a conflict", lambda: "No conflicts" not in b.buoy("crm", "cluster", "conflicts"))
+    until("its disk follows", lambda: b.read("paths") == "/a\n")
+    b.buoy("apply", "--yes")
+    assert get(8443, tls=True)[2] == shown(renewed)
+
+
 @pytest.mark.parametrize("event", ["power-cut", "daemon-restart"])
 def test_failed_undo_leaves_no_undone_file(start, event):
     pair = start(site())

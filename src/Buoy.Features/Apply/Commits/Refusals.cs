@@ -52,7 +52,12 @@ internal sealed record StoredRefusals(int Format, IReadOnlyList<Refusal> Refusal
 /// <summary>The contents that commits have refused on any node, so that no later reload publishes them. Pure.</summary>
 internal sealed class Refusals(IEnumerable<Refusal> all)
 {
-    private readonly List<Refusal> _newestFirst = [.. all.OrderByDescending(static refusal => refusal.Id)];
+    /// <summary>After a balancer's renaming, several nodes have the same ones.</summary>
+    private readonly List<Refusal> _newestFirst =
+        [.. all.DistinctBy(static refusal => refusal.Id).OrderByDescending(static refusal => refusal.Id)];
+
+    /// <summary>Also those of the kind <see cref="RefusalCause.Lifted"/>.</summary>
+    public IEnumerable<Refusal> OldestFirst => _newestFirst.OrderBy(static refusal => refusal.Id);
 
     public IEnumerable<Refusal> All => _newestFirst.Where(static refusal => refusal.Kind != RefusalCause.Lifted);
 

@@ -107,6 +107,9 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _journal.Changed += kind => _worker.Contain(() => OnJournalChanged(kind));
         _hub.Changed += PostTicks;
         _context.Loaded = _ => _worker.Contain(() => Setups.ForEach(s => HostOf(s.Name).Observe(s)));
+
+        // A renamed balancer needs its head before its start, which would otherwise load the disk.
+        _context.Added = () => _worker.Post(() => _keeper.Observe(_controller.Cib, Setups, Cluster()));
         Poll();
         PruneRegularly();
         daemon.LacksFiles = IsApplyPending;

@@ -17,6 +17,9 @@ internal sealed record DiskRules(long Time)
     /// <summary>It returns to an earlier revision.</summary>
     public bool Restores { get; init; }
 
+    /// <summary>This node's changes that have lost in a merge. An apply may bring them again.</summary>
+    public IReadOnlyList<FileMark> Lost { get; init; } = [];
+
     /// <summary>For a node's first tree: the digests that the other nodes began with, which are no edits.</summary>
     public IReadOnlyDictionary<string, string?>? Began { get; init; }
 
@@ -165,7 +168,8 @@ internal sealed class DiskFollower
 
         if (isServed)
         {
-            _notes[path] = new(digest, rules.Restores ? DiskNoteKind.Undone : DiskNoteKind.Outdated);
+            bool isUndone = rules.Restores || rules.Lost.Any(mark => mark.Path == path && mark.Digest == digest);
+            _notes[path] = new(digest, isUndone ? DiskNoteKind.Undone : DiskNoteKind.Outdated);
             _unwritable.Add(path);
         }
         else if (!follows && isChanged && rules.Only is null && IsOld(path, rules))

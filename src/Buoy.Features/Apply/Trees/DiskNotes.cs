@@ -42,6 +42,16 @@ internal sealed class DiskNotes(string directory)
         All[path] = note;
     }
 
+    public void CopyTo(DiskNotes other)
+    {
+        foreach (var (path, note) in All)
+        {
+            other.Set(path, note);
+        }
+
+        other.Save();
+    }
+
     public void Remove(string path) => _isUnsaved |= All.Remove(path);
 
     /// <summary>On a full disk the notes count until the daemon ends, and the next call tries again.</summary>

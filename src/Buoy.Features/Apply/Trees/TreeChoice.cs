@@ -62,7 +62,7 @@ internal sealed class TreeChoice(Commit head)
             // The check takes time, and has read what was edited meanwhile. The first start may have ended meanwhile.
             loaded ??= FileList.Read(builder.Setup.LoadedList);
             string? late = OverDrafts(builder, version, loaded).Keys.Except(overlay.Keys)
-                .FirstOrDefault(path => tree[path] is not null);
+                .FirstOrDefault(path => tree[path] is not null || loaded!.Paths.Contains(path));
             return late is null ? tree : throw new FileChangedException(late);
         }
         catch (FileChangedException) when (tries > 1)
