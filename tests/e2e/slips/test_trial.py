@@ -47,7 +47,7 @@ def slips():
         "a self-signed certificate": ({MAIN_PEM: certificate(WWW)}, REFUSED, "a certificate"),
         "a certificate that is not valid yet": ({MAIN_PEM: issue(-2 * DAY, name=WWW)}, REFUSED, "is not valid yet"),
         "an expired certificate": ({MAIN_PEM: issue(90 * DAY, -DAY, WWW)}, REFUSED, "certificate that has expired"),
-        "a time-out without its unit": (edit("server 1m", "server 60"), MISSED, ""),
+        "a time-out without its unit": (edit("server 1m", "server 60"), NAMED, "60 ms in place of 1 min"),
         "a low maxconn": (edit("global\n", "global\n  maxconn 5\n"), MISSED, ""),
         "the redirect in the HTTPS frontend": (rule("http-request redirect scheme https"), REFUSED, "get 302 in place"),
         "send-proxy to servers without it": (edit(r"server web.*", r"\g<0> send-proxy-v2"), WENT_BACK, ""),
@@ -441,7 +441,7 @@ def test_shapes_show_no_false_difference(part):
         text = re.sub(r"(?m)^(\s*(?:default-)?server .*?) check\b", r"\1", file.read_text())
         text = text.replace("bind 127.0.0.1:", "bind :")
         node.write(HAPROXY_CFG, text)
-        node.shell("buoy apply")
+        node.shell("buoy apply --force")
         (WORK / "rival.cfg").write_text(text)
         haproxy = rival.spawn(REPOSITORY / "tests/newest.sh", "-db", "-f", WORK / "rival.cfg")
         assert until(10, lambda: "LISTEN" in rival.run("ss", "-ltn")), file.name
