@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
@@ -59,8 +60,8 @@ internal sealed class ReloadHost(
         public bool OnlyCommits { get; init; }
     }
 
-    /// <summary>Whether the CIB has a balancer.</summary>
-    public required Func<bool> HasBalancer { get; init; }
+    /// <summary>Those of the present CIB.</summary>
+    public required Func<CibResources> Resources { get; init; }
 
     public RingMessageKind? Kind => RingMessageKind.Reload;
 
@@ -111,9 +112,17 @@ internal sealed class ReloadHost(
         }
     }
 
+    /// <summary>The agent remembers a renamed resource, whose reload would replace its successor's process.</summary>
+    private List<string> Reloadable()
+    {
+        var configured = Resources();
+        return [.. executor.Reloadable.Where(known => configured.Find(BalancerContext.NameOf(known)) is not null)];
+    }
+
     private void AskWhenReady(long id, ControlRequest request, long deadline)
     {
-        if (executor.Reloadable.Count > 0 || !request.Arguments.ContainsKey("local") || !HasBalancer())
+        bool hasBalancer = Resources().Primitives.Any(static r => r.IsBalancer);
+        if (Reloadable().Count > 0 || !request.Arguments.ContainsKey("local") || !hasBalancer)
         {
             Ask(id, request);
         }
@@ -159,7 +168,7 @@ internal sealed class ReloadHost(
     private void ReloadHere(string? resource, string? user, Func<string, bool> replaces,
         Action<List<ReloadResult>> done)
     {
-        var open = new Queue<string>(executor.Reloadable.Where(known => resource is null || known == resource));
+        var open = new Queue<string>(Reloadable().Where(known => resource is null || known == resource));
         List<ReloadResult> results = [];
         void Next()
         {

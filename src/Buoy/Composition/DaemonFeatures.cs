@@ -72,7 +72,7 @@ internal sealed record DaemonFeatures(
         var reload = new ReloadHost(loop, daemon.Engine, daemon.Executor, daemon.Send, daemon.Respond,
             sharing is null ? CannotCommit : sharing.Commit)
         {
-            HasBalancer = () => new Cib.CibResources(daemon.Controller.Cib).Primitives.Any(static r => r.IsBalancer),
+            Resources = () => new Cib.CibResources(daemon.Controller.Cib),
         };
         Balancers.ReloadAsked = reload.ReloadUnasked;
         probes.TargetsChanged += Balancers.ShareProbes;

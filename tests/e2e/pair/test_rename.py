@@ -15,3 +15,36 @@ def site(version, denied="/admin"):
 
 def rename(pair):
     pair.active.shell("crm -w resource stop haproxy && crm configure rename haproxy lb && crm -w resource start lb")
+
+
+def test_refused_edit_stays_refused_under_a_new_name(start):
+    pair = start({"haproxy.cfg": site(0), "v.map": "k 0\n"})
+    node, statuses, done = pair.active, set(), threading.Event()
+    node.buoy("apply")
+    for _ in range(5):
+        get(8080, "/admin")
+    node.write("haproxy.cfg", site(1, "/none"))
+    node.refusal("apply")
+
+    def visit():
+        while not done.wait(0.01):
+            with contextlib.suppress(OSError):
+                statuses.add(get(8080, "/admin")[0])
+
+    threading.Thread(target=visit, daemon=True).start()
+    rename(pair)
+    node.write("v.map", "k 1\n")
+    assert "haproxy.cfg is skipped" in node.attempt("buoy reload")[1]
+    done.set()
+    assert (statuses, get(8080)[1]) == ({403}, "0 1")
+
+
+def test_own_file_outlasts_a_new_name(start):
+    pair = start({"v.map": "k 0\n"}, before=lambda node: node.write("haproxy.cfg", site(node.name)))
+    pair.active.write("v.map", "k 1\n")
+    pair.active.buoy("reload")
+    rename(pair)
+    pair.active.write("v.map", "k 2\n")
+    pair.active.buoy("reload")
+    until(lambda: f"{[get(8080, '/', node.address)[1] for node in pair.nodes]}",
+          lambda: all(get(8080, "/", node.address)[1] == f"{node.name} 2" for node in pair.nodes))
