@@ -102,7 +102,6 @@ def test_node_that_returns_unfit_fails_no_request(form, pytestconfig):
         faults = {
             "no servers": lambda: second.rules("output", f"ip daddr {{ {', '.join(SERVERS)} }} tcp flags syn drop"),
             "closed ports": lambda: second.rules("input", "tcp dport { 6443, 8080 } drop"),
-            "an old file": lambda: second.write(HAPROXY_CFG, outdated),
         }
         for name, fault in faults.items():
             on(second, "systemctl stop buoy")
@@ -113,7 +112,14 @@ def test_node_that_returns_unfit_fails_no_request(form, pytestconfig):
                 await_status(first, "lb2 gets no new clients while it is impaired")
                 time.sleep(5)
                 assert cluster.owners() == [first]
-            second.run("nft", "delete table inet test", check=False)
+            second.run("nft", "delete table inet test")
+        on(second, "systemctl stop buoy")
+        cluster.await_owners(first)
+        second.write(HAPROXY_CFG, outdated)
+        with cluster.clients("return with an old file, which is only a draft", UNNOTICED):
+            on(second, "systemctl start buoy")
+            cluster.await_owners(first, second)
+            time.sleep(5)
         on(first, "buoy apply --force")
         cluster.check("the repair")
         if cluster.is_routed:
