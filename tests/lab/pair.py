@@ -179,9 +179,14 @@ class Pair:
         self._await_first_loads()
 
     def _await_first_loads(self) -> None:
-        """A first start reads the disk, so an edit before it is no draft. Some scenarios' standbys cannot start."""
+        """An edit is a draft once the first start is over and recorded. Some scenarios' standbys cannot start."""
         lists = [node.file("/run/buoy/balancer-haproxy.loaded") for node in self.balancers()]
-        system.until(5, lambda: all(file.exists() for file in lists), 0.02)
+        stores = [node.file("/var/lib/buoy/files/served") for node in self.nodes]
+
+        def is_recorded() -> bool:
+            return any(any(store.glob("*/*.tree")) for store in stores)
+
+        system.until(5, lambda: all(file.exists() for file in lists) and is_recorded(), 0.02)
 
     @staticmethod
     def members(node: Node) -> int:
