@@ -37,8 +37,8 @@ internal static class TuningSettings
             "close-spread-time" when a == "infinite" => global with { KeepsIdleClients = true },
             "close-spread-time" when a.Length == 0 || context.Duration(a, out _) is null =>
                 Refuse(context, global, $"expects a time or 'infinite', but got '{a}'"),
-            "close-spread-time" =>
-                Ignore(context, global, "a soft stop does not spread its closes over time; only 'infinite' is supported"),
+            "close-spread-time" => Ignore(
+                context, global, "a soft stop does not spread its closes over time; only 'infinite' is supported"),
             "tune.ssl.lifetime" when Units.Time(a, out _, out _, unit: 1000) == Units.TimeError.Overflow =>
                 Ignore(context, global, "a session lasts 24 days at most"),
             "tune.ssl.lifetime" => a.Length > 0 && context.Duration(a, out _, unit: 1000) is { } ms
