@@ -260,6 +260,7 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
             HasLostStore = job.Choice is { Installed: 0, IsFirstStart: false }
                 && _log.LastResultOf(Self) is { HasStarted: true },
             Began = job.Choice is { Installed: 0, IsFirstStart: true } ? job.Choice.Began : null,
+            FirstLoad = job.Choice.FirstLoad,
             Restores = run?.How is RevisionCause.Undo or RevisionCause.Return,
             Lost = [.. job.Head.History.Conflicts.SelectMany(static c => c.Lost).Where(mark => mark.Node == Self)],
             HasRejectedEdit = job.Choice.Installed != job.Head.Parent && job.Head.History.Marks

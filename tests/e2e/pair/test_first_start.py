@@ -20,7 +20,8 @@ class Unsettled(Pair):
         pass
 
 
-def test_edit_between_a_standbys_first_load_and_its_check_is_a_draft(start):
+def fail_over_after(start, edit):
+    """The edit comes after the standby's first load, and before the check has read the map."""
     def hold_standby(node):
         """Whoever loads the files there waits at the pipe."""
         if node.number == 2:
@@ -37,9 +38,19 @@ def test_edit_between_a_standbys_first_load_and_its_check_is_a_draft(start):
     os.close(pipe)
     until("the balancer has loaded the files", standby.file("/run/buoy/balancer-haproxy.loaded").exists)
 
-    standby.write("v.map", "k draft\n")
+    edit(standby)
     standby.run("kill", "-CONT", check)
     until("it has a tree", lambda: any(standby.file("/var/lib/buoy/files/served").glob("*/at.*")))
     Pair.settle(pair)
     standby.buoy("crm", "-w", "node", "standby", "n1")
+    return standby
+
+
+def test_edit_between_a_standbys_first_load_and_its_check_is_a_draft(start):
+    fail_over_after(start, lambda standby: standby.write("v.map", "k draft\n"))
     assert get(8080)[1] == "0"
+
+
+def test_file_that_is_removed_before_a_standbys_first_tree_stays_away(start):
+    standby = fail_over_after(start, lambda standby: standby.file("v.map").unlink())
+    assert (get(8080)[1], standby.file("v.map").exists()) == ("0", False)

@@ -23,6 +23,9 @@ internal sealed record DiskRules(long Time)
     /// <summary>For a node's first tree: the digests that the other nodes began with, which are no edits.</summary>
     public IReadOnlyDictionary<string, string?>? Began { get; init; }
 
+    /// <summary>For a node's first tree: what its first start has loaded. To remove one of those is an edit.</summary>
+    public FileList? FirstLoad { get; init; }
+
     public bool AlignsModes => ReplacesBefore is not null || Restores;
 
     /// <summary>For a way back: only these files, which the commit itself has written. The edit stays.</summary>
@@ -153,7 +156,8 @@ internal sealed class DiskFollower
 
         bool isAsOthersBegan = _before[path] is null && digest == rules.Began?.GetValueOrDefault(path);
         bool isServed = isAsOthersBegan || digest == (_before[path]?.Source ?? "");
-        if (rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
+        bool wasRemoved = digest == "" && rules.FirstLoad?.ChecksumOf(path) > 0;
+        if (wasRemoved || rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
         {
             return false;
         }

@@ -31,9 +31,13 @@ internal sealed class TreeChoice(Commit head)
     public Dictionary<string, string?> Began =>
         head.History.InEffect().ToDictionary(static mark => mark.Path, static mark => mark.Was);
 
+    /// <summary>After <see cref="Make"/> of a node's first tree: what its balancer has loaded from the disk.</summary>
+    public FileList? FirstLoad { get; private set; }
+
     public StoredTree Make(TreeBuilder builder, FileSet version)
     {
         var basis = builder.Served?.Files ?? (IsFirstStart ? FirstFiles(builder, version) : null);
+        FirstLoad = IsFirstStart && builder.Served is null ? FileList.Read(builder.Setup.LoadedList) : null;
         bool keepsAll = head.IsFirst() || (KeepsFirstFiles && (IsFirstStart || head.IsStart));
         if (basis is not null && keepsAll)
         {
