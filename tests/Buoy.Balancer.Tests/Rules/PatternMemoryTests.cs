@@ -4,7 +4,6 @@ using Buoy.Balancer.Language;
 namespace Buoy.Balancer.Tests.Rules;
 
 /// <summary>What a line of a map or list costs: there may be millions.</summary>
-[Collection(Alone.Name)]
 public sealed class PatternMemoryTests
 {
     private const int Lines = 20_000;
@@ -21,17 +20,17 @@ public sealed class PatternMemoryTests
         {
             File.WriteAllLines(file, Enumerable.Range(0, Lines).Select(i => method == "ip" ? $"10.{i >> 8}.{i & 255}.1"
                 : $"host{i}.example.test{(values ? $" backend{i}" : "")}"));
-            long before = GC.GetTotalMemory(forceFullCollection: true);
             var store = new PatternStore();
             var reference = store.Open(file, values, new SourcePlace("t", 1), out string error)!;
             Assert.Equal("", error);
             Assert.NotNull(reference.AddSet(
                 MatchMethods.Find(method)!.Value, ignoreCase: false, values ? MapOutput.Text : MapOutput.None,
                 resolve: false, out _));
-            long each = (GC.GetTotalMemory(forceFullCollection: true) - before) / Lines;
+            long each = ReachableBytes.From(store) / Lines;
             Assert.Equal(Lines, reference.Count);
-            Assert.InRange(each, 1, most);
-            GC.KeepAlive(store);
+
+            // The text alone has this many, so a walk that misses the lines fails too.
+            Assert.InRange(each, 40, most);
         }
         finally
         {
