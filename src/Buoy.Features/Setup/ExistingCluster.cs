@@ -192,7 +192,13 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
             return $"{address} is configured, but no node serves it yet: {problem.Title}\n{problem.Advice}".TrimEnd();
         }
 
-        return $"{address} is served by {(nodes.Contains(facts!.Membership.NodeName) ? "this node" : nodes[0])}";
+        string owner = nodes.Contains(facts!.Membership.NodeName) ? "this node" : nodes[0];
+        if (AwaitsBinds(floating))
+        {
+            return $"{address} is on {owner}, whose balancer has not said yet where it listens; see buoy status";
+        }
+
+        return $"{address} is served by {owner}";
     }
 
     /// <summary>Whether this machine and the host are two nodes of the cluster.</summary>

@@ -355,7 +355,7 @@ internal static class InitCommand
 
     private static ExistingCluster AwaitBinds(ExistingCluster cluster, string floating)
     {
-        const int PauseMs = 200, MaxTries = 25;
+        const int PauseMs = 200, MaxTries = 50;
         for (int tries = 0; tries < MaxTries && cluster.AwaitsBinds(floating); tries++)
         {
             Thread.Sleep(PauseMs);
