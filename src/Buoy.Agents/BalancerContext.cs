@@ -1,5 +1,6 @@
 using Buoy.Agents.NodeHealth;
 using Buoy.Cib;
+using Buoy.Linux.Files;
 using Buoy.Network.GuardHost;
 using Buoy.Replication;
 
@@ -158,6 +159,8 @@ public sealed record BalancerSetup(
     string Resource, IReadOnlyList<string> Command, IReadOnlyList<string> Arguments, string LoadedList)
 {
     public string Name => BalancerContext.NameOf(Resource);
+
+    public LoadedCopies Copies => new(LoadedCopies.Beside(LoadedList));
 
     /// <summary>The file or directory of each <c>-f</c>.</summary>
     public IEnumerable<string> Configuration => Arguments.Where((_, i) => i > 0 && Arguments[i - 1] == "-f")

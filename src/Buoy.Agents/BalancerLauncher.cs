@@ -228,7 +228,12 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         string socket = PathOf(resource, ".sock");
         environment["BUOY_BALANCER_SOCKET"] = socket;
         environment[ReferencedFiles.ListVariable] = PathOf(resource, LoadingSuffix);
-        options.Balancers?.Served?.Use(resource, environment);
+        if (options.Balancers?.Served is { } served)
+        {
+            served.Use(resource, environment);
+            environment[LoadedCopies.Variable] = LoadedCopies.Beside(PathOf(resource, LoadedSuffix));
+        }
+
         environment["BUOY_STANDBY"] = settings.IsStandby ? "1" : "0";
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);

@@ -179,14 +179,9 @@ class Pair:
         self._await_first_loads()
 
     def _await_first_loads(self) -> None:
-        """An edit is a draft once the first start is over and recorded. Some scenarios' standbys cannot start."""
+        """An edit is a draft once the first start is over. Some scenarios' standbys cannot start."""
         lists = [node.file("/run/buoy/balancer-haproxy.loaded") for node in self.balancers()]
-        stores = [node.file("/var/lib/buoy/files/served") for node in self.nodes]
-
-        def is_recorded() -> bool:
-            return any(any(store.glob("*/*.tree")) for store in stores)
-
-        system.until(5, lambda: all(file.exists() for file in lists) and is_recorded(), 0.02)
+        system.until(5, lambda: all(file.exists() for file in lists), 0.02)
 
     @staticmethod
     def members(node: Node) -> int:

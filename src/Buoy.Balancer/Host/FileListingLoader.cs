@@ -28,7 +28,10 @@ internal static class FileListingLoader
             return ReferencedFiles.Record(null, staging, () => ConfigurationLoader.Load(paths, options));
         }
 
-        var list = new FileList();
+        string? directory = Environment.GetEnvironmentVariable(LoadedCopies.Variable);
+        var copies = directory is null ? null : new LoadedCopies(directory);
+        copies?.Clear();
+        var list = new FileList { Copies = staging is null ? copies : null };
         var loaded = ReferencedFiles.Record(list, staging, () => ConfigurationLoader.Load(paths, options));
 
         // ACME replicates its certificates itself, and /dev/null has no content to watch.

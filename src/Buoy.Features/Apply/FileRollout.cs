@@ -307,6 +307,7 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
         Func<FileSet, FileInstaller> open)
     {
         var written = new Written([], null, null, [.. builder.Undeclared(after)]);
+        job.Setup.Copies.Clear();
         try
         {
             var version = services.Store.Open(job.Head.Version);

@@ -13,6 +13,9 @@ public sealed class FileList
 
     public IReadOnlyCollection<string> Paths => _versions.Keys;
 
+    /// <summary>Gets a copy of each file that is added from the disk. Null if nobody needs those.</summary>
+    public LoadedCopies? Copies { get; init; }
+
     /// <summary>
     /// The paths by the names that runtime commands use for them. <see cref="Write"/> does not store these.
     /// </summary>
@@ -47,6 +50,9 @@ public sealed class FileList
 
     /// <summary>Whether one of the list's paths is unchanged since it was added.</summary>
     public bool IsCurrentAt(string path) => FileIdentity.VersionOf(path) == _versions[path];
+
+    /// <summary>Whether the disk had nothing at one of the list's paths when it was added.</summary>
+    public bool WasMissing(string path) => _versions[path] == 0;
 
     /// <summary>
     /// Reads a list that <see cref="Write"/> has stored. Returns null if the file is missing or unreadable.
@@ -90,7 +96,7 @@ public sealed class FileList
         if (!_versions.ContainsKey(path))
         {
             ulong version = FileIdentity.VersionOf(path);
-            ulong checksum = Checksum(source ?? path);
+            ulong checksum = Checksum(source ?? Copies?.Keep(path) ?? path);
             _versions[path] = version;
             _checksums[path] = checksum;
         }

@@ -1,5 +1,7 @@
-"""A standby's first start and the check for its first tree read the disk side by side."""
+"""A node's first start reads the disk, and its files are stored only afterwards."""
 import os
+
+import pytest
 
 from lab.pair import HEAD, Pair, get, until
 
@@ -20,20 +22,28 @@ class Unsettled(Pair):
         pass
 
 
-def fail_over_after(start, edit):
-    """The edit comes after the standby's first load, and before the check has read the map."""
-    def hold_standby(node):
-        """Whoever loads the files there waits at the pipe."""
-        if node.number == 2:
+def start_held(start, number):
+    """Whoever loads the files on that node waits at a pipe."""
+    def hold(node):
+        if node.number == number:
             node.file("paths").unlink()
             os.mkfifo(node.file("paths"))
 
-    pair = start({"haproxy.cfg": SITE, "paths": "", "v.map": "k 0\n"}, kind=Unsettled, before=hold_standby)
+    return start({"haproxy.cfg": SITE, "paths": "", "v.map": "k 0\n"}, kind=Unsettled, before=hold)
+
+
+def await_reader(node):
+    return until("the pipe has a reader", lambda: os.open(node.file("paths"), os.O_WRONLY | os.O_NONBLOCK))
+
+
+def fail_over_after(start, edit):
+    """The edit comes after the standby's first load, and before the check has read the map."""
+    pair = start_held(start, 2)
     standby = pair.nodes[1]
     check = until("the standby checks its disk", lambda: standby.run("pgrep", "-f", "[-]c -f", check=False)).strip()
     standby.run("kill", "-STOP", check)
     until("the check stands", lambda: "State:\tT" in standby.run("cat", f"/proc/{check}/status"))
-    pipe = until("the pipe has a reader", lambda: os.open(standby.file("paths"), os.O_WRONLY | os.O_NONBLOCK))
+    pipe = await_reader(standby)
     standby.write("paths", "")
     os.close(pipe)
     until("the balancer has loaded the files", standby.file("/run/buoy/balancer-haproxy.loaded").exists)
@@ -54,3 +64,27 @@ def test_edit_between_a_standbys_first_load_and_its_check_is_a_draft(start):
 def test_file_that_is_removed_before_a_standbys_first_tree_stays_away(start):
     standby = fail_over_after(start, lambda standby: standby.file("v.map").unlink())
     assert (get(8080)[1], standby.file("v.map").exists()) == ("0", False)
+
+
+@pytest.mark.parametrize("is_reloaded", [False, True], ids=["restart", "reload"])
+def test_edit_during_a_clusters_first_load_is_a_draft(start, is_reloaded):
+    pair = start_held(start, 1)
+    active, standby = pair.nodes
+    pipe = await_reader(active)
+    active.write("haproxy.cfg", SITE.replace('"%[', '"edit %['))
+    active.write("paths", "")
+    os.close(pipe)
+    Pair.settle(pair)
+    for node in pair.nodes:
+        until("it has a tree", lambda: any(node.file("/var/lib/buoy/files/served").glob("*/at.*")), 20)
+    assert get(8080)[1] == "0"
+
+    if is_reloaded:
+        active.buoy("reload")
+    else:
+        active.run("kill", "-KILL", active.balancer())
+    expected = "edit 0" if is_reloaded else "0"
+    assert until("a balancer serves", lambda: get(8080))[1] == expected
+    standby.buoy("crm", "-w", "node", "standby", "n1")
+    assert get(8080)[1] == expected
+    assert not any(node.file("/run/buoy/balancer-haproxy.copies").exists() for node in pair.nodes)

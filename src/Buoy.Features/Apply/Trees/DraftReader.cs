@@ -42,7 +42,7 @@ internal sealed class DraftReader(TreeBuilder builder, DiskNotes notes, FileStor
     /// <summary>Makes the first version, of what a balancer has just loaded.</summary>
     public PackedFiles ReadLoaded(FileList loaded)
     {
-        var tree = builder.Capture(loaded, _served);
+        var tree = builder.CaptureLoaded(loaded);
         var shared = tree.Entries.Keys.Where(path => !builder.Local.Contains(path));
         return Describe(tree, SetOf(tree, WithinLimits(tree, shared, [])), countsModes: false);
     }

@@ -87,24 +87,12 @@ internal sealed class TreeBuilder(BalancerSetup setup, LocalFiles local, TreeSto
             throw new InvalidFilesException(problem) { Missing = [.. onDisk.Where(static path => !Path.Exists(path))] };
         }
 
-        return (Capture(result.Files, overlay), result.Lines);
+        return (Capture(result.Files, overlay, path => FromDisk(path, result.Files.ChecksumOf(path))), result.Lines);
     }
 
-    /// <summary>Returns the files of a list. Those that the overlay lacks are copied from the disk.</summary>
-    public FileTree Capture(FileList list, FileTree overlay)
-    {
-        var entries = list.Paths.ToDictionary(static path => path, path => overlay[path] switch
-        {
-            null or { Kind: TreeKind.Live } => FromDisk(path, list.ChecksumOf(path)),
-            var entry => entry,
-        });
-        foreach (string path in list.Live)
-        {
-            entries[path] = new(TreeKind.Live);
-        }
-
-        return new(entries);
-    }
+    /// <summary>Returns the files that this node's balancer has loaded, whatever was edited since.</summary>
+    public FileTree CaptureLoaded(FileList loaded) => Capture(loaded, Served?.Files ?? FileTree.Empty,
+        path => FromCopies(path, loaded) ?? FromDisk(path, loaded.ChecksumOf(path)));
 
     /// <summary>Returns a version's files together with this node's own. The loader has not seen them yet.</summary>
     /// <param name="basis">Has the node's own files.</param>
@@ -159,6 +147,22 @@ internal sealed class TreeBuilder(BalancerSetup setup, LocalFiles local, TreeSto
     public IEnumerable<string> Undeclared(FileTree tree) =>
         tree.Entries.Where(entry => entry.Value.IsOwn && !local.Contains(entry.Key)).Select(static entry => entry.Key);
 
+    /// <param name="read">Returns the entry for a file that the overlay lacks.</param>
+    private static FileTree Capture(FileList list, FileTree overlay, Func<string, TreeEntry> read)
+    {
+        var entries = list.Paths.ToDictionary(static path => path, path => overlay[path] switch
+        {
+            null or { Kind: TreeKind.Live } => read(path),
+            var entry => entry,
+        });
+        foreach (string path in list.Live)
+        {
+            entries[path] = new(TreeKind.Live);
+        }
+
+        return new(entries);
+    }
+
     private bool IsKept(string path, TreeEntry entry, OwnFileRules rules) =>
         local.Contains(path) || (entry.Kind is TreeKind.File or TreeKind.Absent && rules.KeepsOwn(path, entry));
 
@@ -187,6 +191,25 @@ internal sealed class TreeBuilder(BalancerSetup setup, LocalFiles local, TreeSto
 
         KeptKeys.Add(item.Path);
         return present ?? new(TreeKind.Live);
+    }
+
+    /// <summary>Returns null if the balancer has kept no copy of what it has loaded.</summary>
+    private TreeEntry? FromCopies(string path, FileList loaded)
+    {
+        if (loaded.WasMissing(path) && loaded.ChecksumOf(path) == 0)
+        {
+            return new(TreeKind.Absent);
+        }
+
+        string copy = setup.Copies.PathOf(path);
+        if (Directory.Exists(copy))
+        {
+            return new(TreeKind.Directory);
+        }
+
+        // A later start that has failed leaves its copies beside the list of the one before.
+        var entry = File.Exists(copy) ? Copy(copy) : null;
+        return entry?.Checksum == loaded.ChecksumOf(path) ? entry : null;
     }
 
     /// <param name="checksum">Of what the loader has read.</param>

@@ -36,7 +36,7 @@ internal sealed class TreeChoice(Commit head)
 
     public StoredTree Make(TreeBuilder builder, FileSet version)
     {
-        var basis = builder.Served?.Files ?? (IsFirstStart ? FirstFiles(builder, version) : null);
+        var basis = builder.Served?.Files ?? (IsFirstStart ? FirstFiles(builder) : null);
         FirstLoad = IsFirstStart && builder.Served is null ? FileList.Read(builder.Setup.LoadedList) : null;
         bool keepsAll = head.IsFirst() || (KeepsFirstFiles && (IsFirstStart || head.IsStart));
         if (basis is not null && keepsAll)
@@ -50,51 +50,47 @@ internal sealed class TreeChoice(Commit head)
     }
 
     /// <summary>Returns null if the disk has nothing that a balancer could start with.</summary>
-    private FileTree? FirstFiles(TreeBuilder builder, FileSet version, int tries = MaxTries)
+    private FileTree? FirstFiles(TreeBuilder builder, int tries = MaxTries)
     {
+        if (Loaded(builder) is { } loaded)
+        {
+            return loaded;
+        }
+
+        // The check takes time. If the first start ends meanwhile, the check may have read a later edit.
         try
         {
-            var loaded = FileList.Read(builder.Setup.LoadedList);
-            if (loaded?.HasSameContent() == true)
-            {
-                return builder.Capture(loaded, FileTree.Empty);
-            }
-
-            var overlay = OverDrafts(builder, version, loaded);
-            var tree = builder.Load(new(overlay), CheckTerms.Lenient).Tree;
-
-            // The check takes time, and has read what was edited meanwhile. The first start may have ended meanwhile.
-            loaded ??= FileList.Read(builder.Setup.LoadedList);
-            string? late = OverDrafts(builder, version, loaded).Keys.Except(overlay.Keys)
-                .FirstOrDefault(path => tree[path] is not null || loaded!.Paths.Contains(path));
-            return late is null ? tree : throw new FileChangedException(late);
+            var tree = builder.Load(FileTree.Empty, CheckTerms.Lenient).Tree;
+            return Loaded(builder) ?? tree;
         }
         catch (FileChangedException) when (tries > 1)
         {
             // Not later: until this node has a tree, its next start would load the edit.
-            return FirstFiles(builder, version, tries - 1);
+            return FirstFiles(builder, tries - 1);
         }
         catch (InvalidFilesException)
         {
-            return null;
+            return Loaded(builder);
         }
     }
 
-    /// <summary>What was edited since the first start is a draft. Returns the entries that hide those files.</summary>
-    private Dictionary<string, TreeEntry> OverDrafts(TreeBuilder builder, FileSet version, FileList? loaded)
+    /// <summary>What was edited since the first start is a draft. Returns null if that start's files are unknown.
+    /// </summary>
+    private FileTree? Loaded(TreeBuilder builder)
     {
-        if (loaded is null || KeepsFirstFiles)
+        if (FileList.Read(builder.Setup.LoadedList) is not { } list || (KeepsFirstFiles && !list.HasSameContent()))
         {
-            return [];
+            return null;
         }
 
-        bool IsEdited(string path) => loaded.Paths.Contains(path) && loaded.ChecksumOf(path) != FileList.Checksum(path);
-        var shared = builder.Plan(version, FileTree.Empty, OwnFileRules.KeepDeclared).Entries;
-        var overlay = shared.Where(entry => IsEdited(entry.Key)).ToDictionary();
-        var added = loaded.Paths.Where(path => Directory.Exists(path) && !loaded.IsCurrentAt(path))
-            .SelectMany(Directory.GetFiles).Except([.. loaded.Paths, .. loaded.Live, .. shared.Keys]);
-        added.ToList().ForEach(path => overlay[path] = new(TreeKind.Absent));
-        return overlay;
+        try
+        {
+            return builder.CaptureLoaded(list);
+        }
+        catch (FileChangedException)
+        {
+            return null;
+        }
     }
 
     private OwnFileRules Rules(FileTree? basis)
