@@ -160,7 +160,7 @@ public sealed record BalancerSetup(
 {
     public string Name => BalancerContext.NameOf(Resource);
 
-    public LoadedCopies Copies => new(LoadedCopies.Beside(LoadedList));
+    public LoadedCopies Copies => new(LoadedList);
 
     /// <summary>The file or directory of each <c>-f</c>.</summary>
     public IEnumerable<string> Configuration => Arguments.Where((_, i) => i > 0 && Arguments[i - 1] == "-f")

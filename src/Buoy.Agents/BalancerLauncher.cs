@@ -99,6 +99,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
                     KeepFileList(request.ResourceId);
                 }
 
+                LoadingCopies(request.ResourceId).Clear();
                 end(result);
             }
         }
@@ -231,7 +232,8 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         if (options.Balancers?.Served is { } served)
         {
             served.Use(resource, environment);
-            environment[LoadedCopies.Variable] = LoadedCopies.Beside(PathOf(resource, LoadedSuffix));
+            environment[LoadedCopies.Variable] = "1";
+            LoadingCopies(resource).Clear();
         }
 
         environment["BUOY_STANDBY"] = settings.IsStandby ? "1" : "0";
@@ -264,8 +266,16 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         }
     }
 
+    private LoadedCopies LoadingCopies(string resource) => new(PathOf(resource, LoadingSuffix));
+
     private void KeepFileList(string resource)
     {
+        // A standby may have got its first tree while it was loading.
+        if (options.Balancers?.Served is { } served && served[resource] is null)
+        {
+            LoadingCopies(resource).Replace(new(PathOf(resource, LoadedSuffix)));
+        }
+
         try
         {
             File.Move(PathOf(resource, LoadingSuffix), PathOf(resource, LoadedSuffix), overwrite: true);

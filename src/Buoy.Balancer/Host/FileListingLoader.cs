@@ -28,10 +28,8 @@ internal static class FileListingLoader
             return ReferencedFiles.Record(null, staging, () => ConfigurationLoader.Load(paths, options));
         }
 
-        string? directory = Environment.GetEnvironmentVariable(LoadedCopies.Variable);
-        var copies = directory is null ? null : new LoadedCopies(directory);
-        copies?.Clear();
-        var list = new FileList { Copies = staging is null ? copies : null };
+        bool keepsCopies = staging is null && Environment.GetEnvironmentVariable(LoadedCopies.Variable) is not null;
+        var list = new FileList { Copies = keepsCopies ? new(target) : null };
         var loaded = ReferencedFiles.Record(list, staging, () => ConfigurationLoader.Load(paths, options));
 
         // ACME replicates its certificates itself, and /dev/null has no content to watch.

@@ -28,6 +28,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
     /// <summary>The versions of each absent balancer. They outlast its entries, which another node may end.</summary>
     private readonly Dictionary<string, HashSet<string?>> _absent = [];
     private readonly HashSet<string> _deleted = [], _renamed = [];
+    private List<BalancerSetup> _setups = [];
     private bool _hasBalancers = true;
 
     public void OnView() => _deletions.Doubt();
@@ -41,6 +42,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
             primitives.Select(static p => (string?)p.Attribute("id")).OfType<string>().ToHashSet());
         var absent = Stored().Where(name => !current.Resources.Contains(name)).ToList();
         _hasBalancers = setups.Count > 0;
+        ClearCopiesOfGone(setups);
         _deletions.Observe(current, absent, EventLoop.Now);
         if (cluster.Members.Count == 0 || !cluster.HasQuorum || services.Hub.IsCatchingUp)
         {
@@ -61,6 +63,18 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
         PurgeEnded();
         var (versions, trees) = Needed();
         Run(() => services.Store.Prune(versions, services.Trees.Prune(trees)));
+    }
+
+    /// <summary>A balancer that goes before it has a revision leaves only its first start's copies of the keys.
+    /// </summary>
+    private void ClearCopiesOfGone(List<BalancerSetup> setups)
+    {
+        foreach (var gone in _setups.Where(known => !setups.Exists(setup => setup.Name == known.Name)))
+        {
+            Run(gone.Copies.Clear);
+        }
+
+        _setups = setups;
     }
 
     private void ObserveAbsent(string name, bool areAllOnline)

@@ -13,7 +13,7 @@ public sealed class FileList
 
     public IReadOnlyCollection<string> Paths => _versions.Keys;
 
-    /// <summary>Gets a copy of each file that is added from the disk. Null if nobody needs those.</summary>
+    /// <summary>Gets a copy of each file that is added. Null if nobody needs those.</summary>
     public LoadedCopies? Copies { get; init; }
 
     /// <summary>
@@ -96,7 +96,8 @@ public sealed class FileList
         if (!_versions.ContainsKey(path))
         {
             ulong version = FileIdentity.VersionOf(path);
-            ulong checksum = Checksum(source ?? Copies?.Keep(path) ?? path);
+            Copies?.Keep(path);
+            ulong checksum = Checksum(source ?? Copies?.Find(path) ?? path);
             _versions[path] = version;
             _checksums[path] = checksum;
         }

@@ -2,67 +2,78 @@ namespace Buoy.Linux.Files;
 
 /// <summary>
 /// Copies of the files that a balancer's first start has read from the disk. The cluster stores those files only after
-/// the start, and by then an edit may have replaced one.
+/// the start, and by then an edit may have replaced one. No start fails for lack of a copy.
 /// </summary>
-/// <param name="directory">Has each copy under its file's full path.</param>
-public sealed class LoadedCopies(string directory)
+/// <param name="list">The path of the stored <see cref="FileList"/> that names the files.</param>
+public sealed class LoadedCopies(string list)
 {
-    /// <summary>A balancer's environment variable that names the directory.</summary>
-    public const string Variable = "BUOY_LOADED_COPIES";
+    /// <summary>A balancer makes copies if its environment has this variable.</summary>
+    public const string Variable = "BUOY_KEEPS_COPIES";
 
-    /// <summary>The run directory is in memory, and other services need it too.</summary>
-    private const ulong MaxBytes = 64 << 20;
+    /// <summary>The run directory is in memory, and the list and other services need it too.</summary>
+    private const long MaxBytes = 64 << 20, ShareOfFreeSpace = 4;
 
-    private ulong _bytes;
-
-    /// <summary>Returns the directory that belongs to the stored <see cref="FileList"/> at this path.</summary>
-    public static string Beside(string list) => Path.ChangeExtension(list, ".copies");
+    private readonly string _directory = list + "-copies";
+    private readonly HashSet<string> _kept = [];
+    private long? _room;
 
     /// <summary>Returns where the copy of a file or directory is, if there is one.</summary>
-    public string PathOf(string path) => Path.Join(directory, path);
+    public string PathOf(string path) => Path.Join(_directory, path);
 
-    /// <summary>Returns the path of a file's new copy, or null if none was made. No start fails for that.</summary>
-    public string? Keep(string path)
+    /// <summary>Returns the copy that <see cref="Keep"/> has made of a file, or null.</summary>
+    public string? Find(string path) => _kept.Contains(path) ? PathOf(path) : null;
+
+    /// <param name="path">The full path of a file or directory.</param>
+    public void Keep(string path) => Try(() =>
     {
-        string copy = PathOf(path);
-        try
+        Directory.CreateDirectory(_directory, FilePermissions.UserBits);
+        if (Directory.Exists(path))
         {
-            Directory.CreateDirectory(directory, FilePermissions.UserBits);
-            if (Directory.Exists(path))
-            {
-                Directory.CreateDirectory(copy);
-                return null;
-            }
-
-            if (!FileIdentity.IsRegular(path) || _bytes + FileIdentity.SizeOf(path) > MaxBytes)
-            {
-                return null;
-            }
-
-            _bytes += FileIdentity.SizeOf(path);
-            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
-            using var original = File.OpenRead(path);
-            AtomicFile.Write(copy, original.CopyTo, AtomicFile.OwnerOnly);
-            return copy;
+            Directory.CreateDirectory(PathOf(path));
+            return;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+
+        _room ??= Math.Min(MaxBytes, new DriveInfo(_directory).AvailableFreeSpace / ShareOfFreeSpace);
+        long size = (long)FileIdentity.SizeOf(path) + Environment.SystemPageSize;
+        if (!FileIdentity.IsRegular(path) || size > _room)
         {
-            return null;
+            return;
+        }
+
+        _room -= size;
+        Directory.CreateDirectory(Path.GetDirectoryName(PathOf(path))!);
+        using var original = File.OpenRead(path);
+        AtomicFile.Write(PathOf(path), original.CopyTo, AtomicFile.OwnerOnly);
+        _kept.Add(path);
+    });
+
+    /// <summary>Follows a list that replaces another.</summary>
+    public void Replace(LoadedCopies earlier)
+    {
+        earlier.Clear();
+        if (Directory.Exists(_directory))
+        {
+            Try(() => Directory.Move(_directory, earlier._directory));
         }
     }
 
     public void Clear()
     {
+        if (Directory.Exists(_directory))
+        {
+            Try(() => Directory.Delete(_directory, recursive: true));
+        }
+    }
+
+    private static void Try(Action step)
+    {
         try
         {
-            if (Directory.Exists(directory))
-            {
-                Directory.Delete(directory, recursive: true);
-            }
+            step();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A start may be writing there. The next start or commit removes the rest.
+            // Whoever misses a copy takes the file from the disk, if it is unchanged.
         }
     }
 }

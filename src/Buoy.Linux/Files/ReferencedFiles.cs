@@ -146,7 +146,7 @@ public static class ReferencedFiles
         if (_tree?[full] is not { Kind: not TreeKind.Live } entry)
         {
             _list?.Add(full);
-            return path;
+            return _list?.Copies?.Find(full) ?? path;
         }
 
         string? source = _tree.SourceOf(full);

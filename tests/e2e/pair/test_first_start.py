@@ -32,6 +32,10 @@ def start_held(start, number):
     return start({"haproxy.cfg": SITE, "paths": "", "v.map": "k 0\n"}, kind=Unsettled, before=hold)
 
 
+def has_copies(node, kind="*"):
+    return any(node.file("/run/buoy").glob(f"balancer-*.{kind}-copies"))
+
+
 def await_reader(node):
     return until("the pipe has a reader", lambda: os.open(node.file("paths"), os.O_WRONLY | os.O_NONBLOCK))
 
@@ -87,4 +91,37 @@ def test_edit_during_a_clusters_first_load_is_a_draft(start, is_reloaded):
     assert until("a balancer serves", lambda: get(8080))[1] == expected
     standby.buoy("crm", "-w", "node", "standby", "n1")
     assert get(8080)[1] == expected
-    assert not any(node.file("/run/buoy/balancer-haproxy.copies").exists() for node in pair.nodes)
+    assert not any(has_copies(node) for node in pair.nodes)
+
+
+def start_with_standby_alone(start):
+    """The first node's file is invalid and the other node may not serve, so no revision is made."""
+    def spoil(node):
+        if node.number == 1:
+            node.write("haproxy.cfg", SITE + "  mistyped\n")
+
+    class Unserved(Unsettled):
+        resources = Unsettled.resources + "location never address -inf: n2\n"
+
+    pair = start({"haproxy.cfg": SITE, "paths": "", "v.map": "k 0\n"}, kind=Unserved, before=spoil)
+    until("the standby has loaded its files", lambda: has_copies(pair.nodes[1], "loaded"))
+    return pair
+
+
+def test_files_that_are_corrected_everywhere_before_the_first_revision_serve_on_each_node(start):
+    pair = start_with_standby_alone(start)
+    for node in pair.nodes:
+        node.write("haproxy.cfg", SITE.replace('"%[', '"corrected %['))
+    first, standby = pair.nodes
+    first.buoy("crm", "resource", "cleanup")
+    until("it has a tree", lambda: any(standby.file("/var/lib/buoy/files/served").glob("*/at.*")))
+    first.buoy("crm", "-w", "configure", "delete", "never")
+    first.buoy("crm", "-w", "node", "standby", "n1")
+    assert get(8080)[1] == "corrected 0"
+
+
+def test_balancer_that_is_deleted_without_a_revision_leaves_no_copies(start):
+    pair = start_with_standby_alone(start)
+    pair.nodes[0].buoy("crm", "-w", "resource", "stop", "haproxy")
+    pair.nodes[0].buoy("crm", "-w", "--force", "configure", "delete", "haproxy")
+    until("the copies are gone", lambda: not any(has_copies(node) for node in pair.nodes), 10)

@@ -207,7 +207,7 @@ internal sealed class TreeBuilder(BalancerSetup setup, LocalFiles local, TreeSto
             return new(TreeKind.Directory);
         }
 
-        // A later start that has failed leaves its copies beside the list of the one before.
+        // A later start may have replaced the copies since the list was read.
         var entry = File.Exists(copy) ? Copy(copy) : null;
         return entry?.Checksum == loaded.ChecksumOf(path) ? entry : null;
     }

@@ -36,7 +36,7 @@ internal sealed class TreeChoice(Commit head)
 
     public StoredTree Make(TreeBuilder builder, FileSet version)
     {
-        var basis = builder.Served?.Files ?? (IsFirstStart ? FirstFiles(builder) : null);
+        var basis = builder.Served?.Files ?? (IsFirstStart ? FirstFiles(builder, version) : null);
         FirstLoad = IsFirstStart && builder.Served is null ? FileList.Read(builder.Setup.LoadedList) : null;
         bool keepsAll = head.IsFirst() || (KeepsFirstFiles && (IsFirstStart || head.IsStart));
         if (basis is not null && keepsAll)
@@ -50,9 +50,9 @@ internal sealed class TreeChoice(Commit head)
     }
 
     /// <summary>Returns null if the disk has nothing that a balancer could start with.</summary>
-    private FileTree? FirstFiles(TreeBuilder builder, int tries = MaxTries)
+    private FileTree? FirstFiles(TreeBuilder builder, FileSet version, int tries = MaxTries)
     {
-        if (Loaded(builder) is { } loaded)
+        if (Loaded(builder, version) is { } loaded)
         {
             return loaded;
         }
@@ -61,22 +61,22 @@ internal sealed class TreeChoice(Commit head)
         try
         {
             var tree = builder.Load(FileTree.Empty, CheckTerms.Lenient).Tree;
-            return Loaded(builder) ?? tree;
+            return Loaded(builder, version) ?? tree;
         }
         catch (FileChangedException) when (tries > 1)
         {
             // Not later: until this node has a tree, its next start would load the edit.
-            return FirstFiles(builder, tries - 1);
+            return FirstFiles(builder, version, tries - 1);
         }
         catch (InvalidFilesException)
         {
-            return Loaded(builder);
+            return Loaded(builder, version);
         }
     }
 
     /// <summary>What was edited since the first start is a draft. Returns null if that start's files are unknown.
     /// </summary>
-    private FileTree? Loaded(TreeBuilder builder)
+    private FileTree? Loaded(TreeBuilder builder, FileSet version)
     {
         if (FileList.Read(builder.Setup.LoadedList) is not { } list || (KeepsFirstFiles && !list.HasSameContent()))
         {
@@ -85,12 +85,34 @@ internal sealed class TreeChoice(Commit head)
 
         try
         {
-            return builder.CaptureLoaded(list);
+            var loaded = builder.CaptureLoaded(list);
+            return list.HasSameContent() ? loaded : WithCorrections(builder, loaded, version);
         }
-        catch (FileChangedException)
+        catch (IOException e) when (e is FileChangedException or InvalidFilesException)
         {
             return null;
         }
+    }
+
+    /// <summary>
+    /// A standby may have loaded files that were corrected on all nodes before the first one served. A file that the
+    /// disk has as the version does is no draft.
+    /// </summary>
+    private static FileTree WithCorrections(TreeBuilder builder, FileTree loaded, FileSet version)
+    {
+        var shared = builder.Plan(version, FileTree.Empty, OwnFileRules.KeepDeclared);
+        var entries = loaded.Entries.ToDictionary();
+        foreach (string path in shared.ChangedSince(loaded).Where(path => !builder.Local.Contains(path)))
+        {
+            var entry = shared[path] ?? new(TreeKind.Absent);
+            if (FileList.Checksum(path) == entry.Checksum)
+            {
+                entries[path] = entry;
+            }
+        }
+
+        var corrected = new FileTree(entries);
+        return corrected.ChangedSince(loaded).Any() ? builder.Load(corrected, CheckTerms.Lenient).Tree : loaded;
     }
 
     private OwnFileRules Rules(FileTree? basis)
