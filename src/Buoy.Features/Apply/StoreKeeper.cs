@@ -28,7 +28,6 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
     /// <summary>The versions of each absent balancer. They outlast its entries, which another node may end.</summary>
     private readonly Dictionary<string, HashSet<string?>> _absent = [];
     private readonly HashSet<string> _deleted = [], _renamed = [];
-    private List<BalancerSetup> _setups = [];
     private bool _hasBalancers = true;
 
     public void OnView() => _deletions.Doubt();
@@ -42,7 +41,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
             primitives.Select(static p => (string?)p.Attribute("id")).OfType<string>().ToHashSet());
         var absent = Stored().Where(name => !current.Resources.Contains(name)).ToList();
         _hasBalancers = setups.Count > 0;
-        ClearCopiesOfGone(setups);
+        ClearCopiesOfGone(current);
         _deletions.Observe(current, absent, EventLoop.Now);
         if (cluster.Members.Count == 0 || !cluster.HasQuorum || services.Hub.IsCatchingUp)
         {
@@ -67,14 +66,12 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
 
     /// <summary>A balancer that goes before it has a revision leaves only its first start's copies of the keys.
     /// </summary>
-    private void ClearCopiesOfGone(List<BalancerSetup> setups)
+    private void ClearCopiesOfGone(ConfiguredResources current)
     {
-        foreach (var gone in _setups.Where(known => !setups.Exists(setup => setup.Name == known.Name)))
+        foreach (var gone in services.Context.Setups.Where(setup => !current.Resources.Contains(setup.Name)))
         {
-            Run(gone.Copies.Clear);
+            gone.Copies.Clear();
         }
-
-        _setups = setups;
     }
 
     private void ObserveAbsent(string name, bool areAllOnline)

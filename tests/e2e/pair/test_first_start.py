@@ -22,10 +22,11 @@ class Unsettled(Pair):
         pass
 
 
-def start_held(start, number):
-    """Whoever loads the files on that node waits at a pipe."""
+def start_held(start, number, text=SITE):
+    """Whoever loads the files on that node, whose configuration is `text`, waits at a pipe."""
     def hold(node):
         if node.number == number:
+            node.write("haproxy.cfg", text)
             node.file("paths").unlink()
             os.mkfifo(node.file("paths"))
 
@@ -40,6 +41,15 @@ def await_reader(node):
     return until("the pipe has a reader", lambda: os.open(node.file("paths"), os.O_WRONLY | os.O_NONBLOCK))
 
 
+def release(node, pipe):
+    node.write("paths", "")
+    os.close(pipe)
+
+
+def await_tree(node):
+    until("it has a tree", lambda: any(node.file("/var/lib/buoy/files/served").glob("*/at.*")))
+
+
 def fail_over_after(start, edit):
     """The edit comes after the standby's first load, and before the check has read the map."""
     pair = start_held(start, 2)
@@ -47,14 +57,12 @@ def fail_over_after(start, edit):
     check = until("the standby checks its disk", lambda: standby.run("pgrep", "-f", "[-]c -f", check=False)).strip()
     standby.run("kill", "-STOP", check)
     until("the check stands", lambda: "State:\tT" in standby.run("cat", f"/proc/{check}/status"))
-    pipe = await_reader(standby)
-    standby.write("paths", "")
-    os.close(pipe)
+    release(standby, await_reader(standby))
     until("the balancer has loaded the files", standby.file("/run/buoy/balancer-haproxy.loaded").exists)
 
     edit(standby)
     standby.run("kill", "-CONT", check)
-    until("it has a tree", lambda: any(standby.file("/var/lib/buoy/files/served").glob("*/at.*")))
+    await_tree(standby)
     Pair.settle(pair)
     standby.buoy("crm", "-w", "node", "standby", "n1")
     return standby
@@ -76,17 +84,16 @@ def test_edit_during_a_clusters_first_load_is_a_draft(start, is_reloaded):
     active, standby = pair.nodes
     pipe = await_reader(active)
     active.write("haproxy.cfg", SITE.replace('"%[', '"edit %['))
-    active.write("paths", "")
-    os.close(pipe)
+    release(active, pipe)
     Pair.settle(pair)
     for node in pair.nodes:
-        until("it has a tree", lambda: any(node.file("/var/lib/buoy/files/served").glob("*/at.*")), 20)
+        await_tree(node)
     assert get(8080)[1] == "0"
 
     if is_reloaded:
         active.buoy("reload")
     else:
-        active.run("kill", "-KILL", active.balancer())
+        active.shell("kill -KILL $(cat /run/haproxy.pid)")
     expected = "edit 0" if is_reloaded else "0"
     assert until("a balancer serves", lambda: get(8080))[1] == expected
     standby.buoy("crm", "-w", "node", "standby", "n1")
@@ -94,34 +101,24 @@ def test_edit_during_a_clusters_first_load_is_a_draft(start, is_reloaded):
     assert not any(has_copies(node) for node in pair.nodes)
 
 
-def start_with_standby_alone(start):
-    """The first node's file is invalid and the other node may not serve, so no revision is made."""
-    def spoil(node):
-        if node.number == 1:
-            node.write("haproxy.cfg", SITE + "  mistyped\n")
-
-    class Unserved(Unsettled):
-        resources = Unsettled.resources + "location never address -inf: n2\n"
-
-    pair = start({"haproxy.cfg": SITE, "paths": "", "v.map": "k 0\n"}, kind=Unserved, before=spoil)
-    until("the standby has loaded its files", lambda: has_copies(pair.nodes[1], "loaded"))
-    return pair
-
-
-def test_files_that_are_corrected_everywhere_before_the_first_revision_serve_on_each_node(start):
-    pair = start_with_standby_alone(start)
-    for node in pair.nodes:
-        node.write("haproxy.cfg", SITE.replace('"%[', '"corrected %['))
-    first, standby = pair.nodes
-    first.buoy("crm", "resource", "cleanup")
-    until("it has a tree", lambda: any(standby.file("/var/lib/buoy/files/served").glob("*/at.*")))
-    first.buoy("crm", "-w", "configure", "delete", "never")
-    first.buoy("crm", "-w", "node", "standby", "n1")
+def test_file_that_is_corrected_on_a_standby_before_the_first_revision_serves_there(start):
+    corrected = SITE.replace('"%[', '"corrected %[')
+    pair = start_held(start, 1, corrected)
+    active, standby = pair.nodes
+    pipe = await_reader(active)
+    until("the standby has loaded its files", lambda: has_copies(standby, "loaded"))
+    standby.write("haproxy.cfg", corrected)
+    release(active, pipe)
+    await_tree(standby)
+    Pair.settle(pair)
+    standby.buoy("crm", "-w", "node", "standby", "n1")
     assert get(8080)[1] == "corrected 0"
 
 
 def test_balancer_that_is_deleted_without_a_revision_leaves_no_copies(start):
-    pair = start_with_standby_alone(start)
-    pair.nodes[0].buoy("crm", "-w", "resource", "stop", "haproxy")
-    pair.nodes[0].buoy("crm", "-w", "--force", "configure", "delete", "haproxy")
-    until("the copies are gone", lambda: not any(has_copies(node) for node in pair.nodes), 10)
+    active, standby = start_held(start, 1).nodes
+    until("the standby has loaded its files", lambda: has_copies(standby, "loaded"))
+    active.buoy("crm", "--force", "configure", "delete", "haproxy")
+    until("the standby's copies are gone", lambda: not has_copies(standby), 10)
+    release(active, await_reader(active))
+    until("the active node's copies are gone", lambda: not has_copies(active), 10)
