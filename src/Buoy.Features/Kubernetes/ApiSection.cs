@@ -59,14 +59,18 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
     }
 
     /// <summary>Gives another floating IP to the section that <see cref="Add"/> has written.</summary>
-    public static void Rebind(string former, string address)
+    /// <returns>Whether the file has changed. A balancer that has started needs a commit then.</returns>
+    public static bool Rebind(string former, string address)
     {
         static string Bind(string ip) => ip.Contains(':') ? $"\n  bind [{ip}]:" : $"\n  bind {ip}:";
         string[] parts = File.Exists(Target) ? File.ReadAllText(Target).Split($"listen {ApiListener.Name}", 2) : [];
-        if (parts is [var head, var section] && section.Contains(Bind(former)))
+        if (parts is not [var head, var section] || !section.Contains(Bind(former)))
         {
-            File.WriteAllText(Target, $"{head}listen {ApiListener.Name}{section.Replace(Bind(former), Bind(address))}");
+            return false;
         }
+
+        File.WriteAllText(Target, $"{head}listen {ApiListener.Name}{section.Replace(Bind(former), Bind(address))}");
+        return true;
     }
 
     /// <summary>
@@ -82,6 +86,9 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
 
         File.AppendAllText(Target, Text);
         Console.WriteLine($"added the section 'listen {ApiListener.Name}' to {Target}");
-        return !IsRunning || CommandRunner.Run(Apply.ApplyCommand.Apply(), "--yes") == 0;
+        return !IsRunning || Commit();
     }
+
+    /// <summary>Returns false if the cluster refuses the file.</summary>
+    public static bool Commit() => CommandRunner.Run(Apply.ApplyCommand.Apply(), "--yes") == 0;
 }

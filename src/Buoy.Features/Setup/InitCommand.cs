@@ -206,6 +206,7 @@ internal static class InitCommand
             return 1;
         }
 
+        bool isRebound = former is not null && ApiSection.Rebind($"{AddressOf(former)}", $"{vip}");
         if (former is not null && UnfinishedInit.Replace(former, floating!, existing) is { } failure)
         {
             return Fail(failure);
@@ -281,6 +282,11 @@ internal static class InitCommand
         }
 
         bool needsApply = existing.HasBalancer || existing.OtherMembers.Count > 0;
+        if (isRebound && needsApply && !ApiSection.Commit())
+        {
+            return 1;
+        }
+
         if (site is not null && !SitePlan.Activate(needsApply))
         {
             return 1;

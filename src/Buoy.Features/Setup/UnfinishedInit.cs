@@ -1,7 +1,6 @@
 using Buoy.Cib;
 using Buoy.Cib.Joining;
 using Buoy.Control;
-using Buoy.Features.Kubernetes;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Features.Setup;
@@ -36,12 +35,9 @@ internal static class UnfinishedInit
         return cluster.IsInUse(address) ? null : address;
     }
 
-    /// <summary>
-    /// Replaces the former address wherever <c>init</c> has written it. Returns an error message, or null on success.
-    /// </summary>
+    /// <summary>Replaces the former address in the CIB. Returns an error message, or null on success.</summary>
     public static string? Replace(string former, string address, ExistingCluster cluster)
     {
-        ApiSection.Rebind($"{InitCommand.AddressOf(former)}", $"{InitCommand.AddressOf(address)}");
         if (!cluster.HasAddress(former))
         {
             return null;
