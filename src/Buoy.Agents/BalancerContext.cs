@@ -75,6 +75,9 @@ public sealed class BalancerContext
     /// </summary>
     public Action<string, Balancer.BalancerTuning> Tune { get; set; } = static (_, _) => { };
 
+    /// <summary>Tells the agent that the CIB no longer has a resource.</summary>
+    public Action<string> Dismiss { get; set; } = static _ => { };
+
     /// <summary>Returns the role of a resource's process on this node.</summary>
     public Func<string, BalancerRole> RoleOf { get; set; } = static _ => BalancerRole.None;
 

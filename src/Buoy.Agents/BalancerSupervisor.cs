@@ -370,6 +370,19 @@ internal sealed class BalancerSupervisor(
     }
 
     /// <summary>
+    /// Stops an unneeded process without the usual delay. It gets no commits any more, and would share the clients of a
+    /// successor on its ports.
+    /// </summary>
+    public void Dismiss()
+    {
+        if (_current is not null && !_isNeeded)
+        {
+            _neededAt = EventLoop.Now - options.DrainPollMs;
+            Reconcile();
+        }
+    }
+
+    /// <summary>
     /// Starts or stops the process that only the floating IPs need, and informs it whether it serves.
     /// </summary>
     public void Reconcile()

@@ -35,6 +35,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             LoadsDisk = resource => TreeOf(resource) is null,
         };
         _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);
+        _options.Balancers?.Dismiss = resource => SupervisorOf(resource).Dismiss();
         _options.Balancers?.StateOf = resource =>
         {
             var supervisor = SupervisorOf(resource);

@@ -41,7 +41,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
             primitives.Select(static p => (string?)p.Attribute("id")).OfType<string>().ToHashSet());
         var absent = Stored().Where(name => !current.Resources.Contains(name)).ToList();
         _hasBalancers = setups.Count > 0;
-        ClearCopiesOfGone(current);
+        DismissGone(current);
         _deletions.Observe(current, absent, EventLoop.Now);
         if (cluster.Members.Count == 0 || !cluster.HasQuorum || services.Hub.IsCatchingUp)
         {
@@ -64,13 +64,13 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
         Run(() => services.Store.Prune(versions, services.Trees.Prune(trees)));
     }
 
-    /// <summary>A balancer that goes before it has a revision leaves only its first start's copies of the keys.
-    /// </summary>
-    private void ClearCopiesOfGone(ConfiguredResources current)
+    /// <summary>A balancer that goes before it has a revision has left its first start's copies of the keys.</summary>
+    private void DismissGone(ConfiguredResources current)
     {
         foreach (var gone in services.Context.Setups.Where(setup => !current.Resources.Contains(setup.Name)))
         {
             gone.Copies.Clear();
+            services.Context.Dismiss(gone.Resource);
         }
     }
 

@@ -48,3 +48,13 @@ def test_own_file_outlasts_a_new_name(start):
     pair.active.buoy("reload")
     until(lambda: f"{[get(8080, '/', node.address)[1] for node in pair.nodes]}",
           lambda: all(get(8080, "/", node.address)[1] == f"{node.name} 2" for node in pair.nodes))
+
+
+def test_standby_of_the_old_name_leaves_the_ports_at_once(start):
+    """It gets no commits, and an unneeded process otherwise stays for 10 s."""
+    pair = start({"haproxy.cfg": site(0), "v.map": "k 0\n"})
+    standby = pair.passive
+    old = standby.run("pgrep", "haproxy").strip()
+    rename(pair)
+    until("the old standby has ended", lambda: old not in standby.run("pgrep", "haproxy", check=False).split(), 5)
+    until("the new standby serves", lambda: get(8080, "/", standby.address)[1] == "0 0")
