@@ -53,8 +53,10 @@ def test_own_file_outlasts_a_new_name(start):
 def test_standby_of_the_old_name_leaves_the_ports_at_once(start):
     """It gets no commits, and an unneeded process otherwise stays for 10 s."""
     pair = start({"haproxy.cfg": site(0), "v.map": "k 0\n"})
-    standby = pair.passive
-    old = standby.run("pgrep", "haproxy").strip()
+    active, standby = pair.active, pair.passive
+    active.write("v.map", "k 1\n")
+    active.buoy("reload")
     rename(pair)
-    until("the old standby has ended", lambda: old not in standby.run("pgrep", "haproxy", check=False).split(), 5)
-    until("the new standby serves", lambda: get(8080, "/", standby.address)[1] == "0 0")
+    active.write("v.map", "k 2\n")
+    active.buoy("reload")
+    until("only the new standby listens", lambda: {get(8080, "/", standby.address)[1] for _ in range(30)} == {"0 2"}, 4)
