@@ -278,8 +278,9 @@ def test_renewal_that_went_back_is_reported(scene):
     scene.await_ok()
 
 
-@pytest.mark.limit(900)
-def test_reloads_for_ten_minutes_keep_the_store_small(scene, record_property):
+@pytest.mark.limit(2400)
+def test_600_reloads_keep_the_store_small(scene, record_property):
+    """Real clients judge each one for a second, so they follow each other without a pause."""
     def sizes():
         return [(int(node.shell("du -sk /var/lib/buoy/files /var/lib/buoy/journal | awk '{n += $1} END {print n}'")),
                  int(node.shell("awk '/VmRSS/ {print $2}' /proc/$(pgrep -of 'buoy cluster')/status")))
@@ -287,13 +288,13 @@ def test_reloads_for_ten_minutes_keep_the_store_small(scene, record_property):
 
     active, _ = setups.web(scene)
     began, seen = now(), []
-    for second in range(600):
-        scene.write(HAPROXY_CFG, WEB + f"# {second}\n" * 2000)
+    for count in range(600):
+        scene.write(HAPROXY_CFG, WEB + f"# {count}\n" * 2000)
         active.shell("buoy reload")
-        time.sleep(max(0, began + second + 1 - now()))
-        if second % 120 == 119:
+        if count % 120 == 119:
             seen.append(sizes())
-    record_property("figures", f"{revisions(active)[-1]['number']} revisions; KiB of disk and memory: {seen}")
+    record_property("figures", f"{revisions(active)[-1]['number']} revisions in {now() - began:.0f} s; "
+                               f"KiB of disk and memory: {seen}")
     assert len(revisions(active)) in (20, 21)
     for (disk, memory), (_, earlier) in zip(seen[-1], seen[0], strict=True):
         assert disk < 2048 and memory < 1.5 * earlier
