@@ -278,8 +278,8 @@ def test_renewal_that_went_back_is_reported(scene):
     scene.await_ok()
 
 
-@pytest.mark.limit(2400)
-def test_600_reloads_keep_the_store_small(scene, record_property):
+@pytest.mark.limit(900)
+def test_reloads_for_ten_minutes_keep_the_store_small(scene, record_property):
     """Real clients judge each one for a second, so they follow each other without a pause."""
     def sizes():
         return [(int(node.shell("du -sk /var/lib/buoy/files /var/lib/buoy/journal | awk '{n += $1} END {print n}'")),
@@ -288,10 +288,10 @@ def test_600_reloads_keep_the_store_small(scene, record_property):
 
     active, _ = setups.web(scene)
     began, seen = now(), []
-    for count in range(600):
-        scene.write(HAPROXY_CFG, WEB + f"# {count}\n" * 2000)
+    while len(seen) < 5:
+        scene.write(HAPROXY_CFG, WEB + f"# {round(now() - began, 2)}\n" * 2000)
         active.shell("buoy reload")
-        if count % 120 == 119:
+        if now() - began >= 120 * (len(seen) + 1):
             seen.append(sizes())
     record_property("figures", f"{revisions(active)[-1]['number']} revisions in {now() - began:.0f} s; "
                                f"KiB of disk and memory: {seen}")
