@@ -280,7 +280,7 @@ def test_renewal_that_went_back_is_reported(scene):
 
 @pytest.mark.limit(900)
 def test_reloads_for_ten_minutes_keep_the_store_small(scene, record_property):
-    """Real clients judge each one for a second, so they follow each other without a pause."""
+    """Real clients judge each one for up to five seconds, so they follow each other without a pause."""
     def sizes():
         return [(int(node.shell("du -sk /var/lib/buoy/files /var/lib/buoy/journal | awk '{n += $1} END {print n}'")),
                  int(node.shell("awk '/VmRSS/ {print $2}' /proc/$(pgrep -of 'buoy cluster')/status")))
