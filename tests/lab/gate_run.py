@@ -10,7 +10,7 @@ from . import gate
 from .container import with_nginx
 from .manual.images import plain
 from .qemu import images
-from .stack import RELEASES, release
+from .stack import RELEASES, TOO_OLD, release
 from .system import REPOSITORY, Failure, now, sh
 
 LAUNCHER, BARE_ROOT = str(REPOSITORY / "buoy"), str(REPOSITORY / "tests/bare.sh")
@@ -40,7 +40,9 @@ def _prepare() -> None:
     plain()
     with_nginx()
     images.prepare([(next(iter(images.SUITES)), images.AMD64)])
+    # A build beside the scenarios would take their CPU.
     release(RELEASES[-1])
+    release(TOO_OLD)
 
 
 def _run(command: list[str]) -> tuple[int, str]:
