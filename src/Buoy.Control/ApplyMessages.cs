@@ -32,6 +32,9 @@ public sealed record ApplyRequest(string? Resource = null)
     /// </summary>
     public IReadOnlyDictionary<string, string>? Records { get; init; }
 
+    /// <summary>By path: the stamp of the last runtime command for one of those files.</summary>
+    public IReadOnlyDictionary<string, long>? CommandTimes { get; init; }
+
     /// <summary>What a command has written. If it is set, any other edit on the disk ends the apply.</summary>
     public IReadOnlyList<OwnEdit>? OnlyEdits { get; init; }
 

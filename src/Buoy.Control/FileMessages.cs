@@ -59,6 +59,9 @@ public sealed record FileRequest(string? Resource = null, string? Version = null
     /// <inheritdoc cref="ApplyRequest.RetiredNames"/>
     public IReadOnlyList<string>? RetiredNames { get; init; }
 
+    /// <inheritdoc cref="ApplyRequest.CommandTimes"/>
+    public IReadOnlyDictionary<string, long>? CommandTimes { get; init; }
+
     /// <summary>Whether no commit will follow. Staging then touches none of the balancer's directories.</summary>
     public bool IsDryRun { get; init; }
 
@@ -137,6 +140,9 @@ public sealed record FileResponse(string Node, string? Error = null)
 
     /// <summary>The error is that the node lacks a key, which a ring without a cipher does not carry.</summary>
     public bool LacksKey { get; init; }
+
+    /// <summary>A file was put back to its served content after the runtime command that is to be committed.</summary>
+    public bool HasLaterEdit { get; init; }
 
     /// <summary>After a stage on an active node: a sentence for each name that loses its valid certificate.</summary>
     public IReadOnlyList<string>? LostCertificates { get; init; }

@@ -253,8 +253,13 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
         {
             How: RevisionCause.Apply or RevisionCause.Reload or RevisionCause.Runtime, Unrelated: null, IsLate: false,
         };
+
+        // On a node that was away, a restore or a tool may have written the old file long after the command.
+        bool isRecordedNow = run?.How == RevisionCause.Runtime && StagedName(job.Head) is not null
+            && job.Choice.Installed == job.Head.Parent;
         return new(job.Head.Id)
         {
+            KeepsAfter = isRecordedNow ? run!.Id : null,
             ReadHere = wasReadHere ? run!.Edits?.Select(static edit => edit.Path).ToHashSet() : null,
             ReplacesBefore = isNewNode ? long.MaxValue : ofRun ?? missed,
             HasLostStore = job.Choice is { Installed: 0, IsFirstStart: false }

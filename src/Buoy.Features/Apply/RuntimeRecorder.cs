@@ -42,19 +42,22 @@ internal sealed class RuntimeRecorder(ApplyServices services, ApplyHost host, st
         var newBuilder = services.Builder(setup);
         string socket = Path.Combine(runDirectory, $"balancer-{setup.Resource}.sock");
         string? Ask(string command) => BalancerState.Call(socket, command, AskMs);
-        services.Worker.Run(() => new RuntimeRecords(newBuilder(), Ask).Matching(edits, touched), Commit, _ => Rest());
+        services.Worker.Run(() => new RuntimeRecords(newBuilder(), Ask).Matching(edits, touched),
+            files => Commit(setup, files), _ => Rest());
     }
 
-    private void Commit(List<ChangedFile> files)
+    private void Commit(BalancerSetup setup, List<ChangedFile> files)
     {
-        if (files.Count == 0)
+        // A reload may have dropped the commands meanwhile.
+        var times = RuntimeRecords.CommandTimes(services.Hub[setup.Name], files);
+        if (times.Count == 0)
         {
             Rest();
             return;
         }
 
         var digests = files.ToDictionary(static file => file.Path, static file => file.Digest);
-        host.Run(new ApplyRequest { Records = digests }, (_, _) => Rest());
+        host.Run(new ApplyRequest { Records = digests, CommandTimes = times }, (_, _) => Rest());
     }
 
     private void Rest()

@@ -339,6 +339,32 @@ def test_change_in_file_and_socket_outlasts_a_cold_start(start):
     assert (served(pair.active), get(8443, tls=True)[2]) == ("0 1", shown(renewed))
 
 
+@pytest.mark.parametrize("editor", ["active", "passive"])
+def test_file_that_is_put_back_beats_the_record_of_a_command(start, editor):
+    pair = start(site())
+    a = getattr(pair, editor)
+    b = pair.other(a)
+    pair.active.ask("set map /mnt/etc/v.map k 1")
+    all_serve(pair, "0 1")
+
+    # A job has written both disks. One file is put back before the other node looks at its own.
+    time.sleep(0.1)
+    a.write("v.map", "k 0\n")
+    b.write("v.map", "k 1\n")
+    time.sleep(4)
+    assert (a.read("v.map"), len(revisions(a))) == ("k 0\n", 1)
+    b.write("v.map", "k 0\n")
+    a.buoy("reload")
+    all_serve(pair, "0 0")
+
+    # The second command is older than the first one's commit, whose write is no edit.
+    for value in 2, 3:
+        pair.active.ask(f"add map /mnt/etc/v.map k{value} {value}")
+    for text in "k 0\nk2 2\n", "k 0\nk2 2\nk3 3\n":
+        b.write("v.map", text)
+        until("it is recorded", lambda wanted=text: a.read("v.map") == wanted)
+
+
 def test_commits_of_a_partition_are_merged_or_shown(start):
     pair = start(site())
     a, b = pair.nodes

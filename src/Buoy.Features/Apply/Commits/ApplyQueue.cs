@@ -378,6 +378,12 @@ internal sealed class ApplyQueue(uint self, HeldResults results)
             return;
         }
 
+        if (stage.HasLaterEdit)
+        {
+            Finish(pending, new() { IsIdle = true }, effects);
+            return;
+        }
+
         bool isKnown = pending.HasConsent(facts);
         Print(pending, isKnown ? "" : stage.Differences, effects);
         if (stage.Postponements is [_, ..] postponements)

@@ -147,6 +147,7 @@ internal sealed class PendingApply(long id, ApplyRequest request)
         ExpectedAddresses = request.IsForced ? null : Draft.ExpectedAddresses,
         IsDryRun = request.IsDryRun,
         RetiredNames = request.RetiredNames,
+        CommandTimes = request.CommandTimes,
         NeedsTrial = request.IsDryRun
             || (How is RevisionCause.Apply or RevisionCause.Reload or RevisionCause.Return && !HasConsent(facts)),
     };

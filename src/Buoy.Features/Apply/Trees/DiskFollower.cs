@@ -37,6 +37,9 @@ internal sealed record DiskRules(long Time)
     /// <summary>The commit has read these from this disk. Any other content is a later edit, even the served one.
     /// </summary>
     public IReadOnlySet<string>? ReadHere { get; init; }
+
+    /// <summary>A file that was written after this time is a later edit, even if it has the served content.</summary>
+    public long? KeepsAfter { get; init; }
 }
 
 /// <summary>
@@ -123,6 +126,11 @@ internal sealed class DiskFollower
         string? kept = Installer.KeepEdits(item => _stored[item.Path] is { IsOwn: false } served
             && served.Source == item.Digest && _stored.Version != "");
         Installer.Install();
+        foreach (var change in Installer.Changes)
+        {
+            Notes.NoteWritten(change.Item.Path);
+        }
+
         _written.ForEach(Notes.Remove);
         Notes.Save();
         return kept;
@@ -157,7 +165,9 @@ internal sealed class DiskFollower
         bool isAsOthersBegan = _before[path] is null && digest == rules.Began?.GetValueOrDefault(path);
         bool isServed = isAsOthersBegan || digest == (_before[path]?.Source ?? "");
         bool wasRemoved = digest == "" && rules.FirstLoad?.ChecksumOf(path) > 0;
-        if (wasRemoved || rules.Only?.Contains(path) == false || rules.ReadHere?.Contains(path) == true)
+        bool isPutBack = isServed && rules.KeepsAfter is { } time && Notes.IsEditedSince(path, time);
+        bool isLaterEdit = wasRemoved || isPutBack || rules.ReadHere?.Contains(path) == true;
+        if (isLaterEdit || rules.Only?.Contains(path) == false)
         {
             return false;
         }

@@ -26,6 +26,9 @@ internal sealed record DiskNote(string Digest, DiskNoteKind Kind);
 internal sealed class DiskNotes(string directory)
 {
     private readonly string _path = Path.Combine(directory, "notes-1.json");
+
+    /// <summary>By path: the change time that a commit's own write has left.</summary>
+    private readonly Dictionary<string, long> _writtenAt = [];
     private bool _isUnsaved;
 
     public IEnumerable<string> Paths => All.Keys;
@@ -41,6 +44,12 @@ internal sealed class DiskNotes(string directory)
         _isUnsaved |= All.GetValueOrDefault(path) != note;
         All[path] = note;
     }
+
+    public void NoteWritten(string path) => _writtenAt[path] = FilePaths.ChangedAt(path);
+
+    /// <summary>Whether anything but a commit has written the file since, even with the content that it had.</summary>
+    public bool IsEditedSince(string path, long time) =>
+        FilePaths.ChangedAt(path) > Math.Max(time, _writtenAt.GetValueOrDefault(path));
 
     public void CopyTo(DiskNotes other)
     {

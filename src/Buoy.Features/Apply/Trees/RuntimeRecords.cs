@@ -16,11 +16,16 @@ internal sealed class RuntimeRecords(TreeBuilder builder, Func<string, string?> 
     private const string List = "list", Certificate = "cert", Fingerprint = "SHA1 FingerPrint: ";
 
     /// <summary>Returns the kinds and names of the lists and certificates that runtime commands have changed.</summary>
-    public static List<(string Kind, string Name)> Touched(Journal journal)
+    public static List<(string Kind, string Name)> Touched(Journal journal) => [.. LastCommands(journal).Keys];
+
+    /// <inheritdoc cref="Control.ApplyRequest.CommandTimes"/>
+    public static Dictionary<string, long> CommandTimes(Journal journal, List<ChangedFile> files)
     {
-        var keys = journal.Below(Journal.KeyOf(List)).Concat(journal.Below(Journal.KeyOf(Certificate)))
-            .Select(static entry => entry.Key.Split(Journal.Separator, 3));
-        return [.. keys.Select(static key => (key[0], key[1])).Distinct()];
+        var commands = from command in LastCommands(journal)
+                       from file in files
+                       where IsNamed(file.Path, command.Key.Name)
+                       group command.Value by file.Path;
+        return commands.ToDictionary(static file => file.Key, static file => file.Max());
     }
 
     /// <summary>Stands in for <see cref="Touched"/> outside the daemon. A name is any end of a path.</summary>
@@ -45,6 +50,18 @@ internal sealed class RuntimeRecords(TreeBuilder builder, Func<string, string?> 
         var found = matched.ToList();
         return edits.FindAll(edit => found.Exists(match => edit.Path == match.Path
             || (match.Kind == Certificate && edit.Path.StartsWith(match.Path + '.', StringComparison.Ordinal))));
+    }
+
+    private static Dictionary<(string Kind, string Name), long> LastCommands(Journal journal)
+    {
+        Dictionary<(string, string), long> stamps = [];
+        foreach (var entry in journal.Below(Journal.KeyOf(List)).Concat(journal.Below(Journal.KeyOf(Certificate))))
+        {
+            string[] key = entry.Key.Split(Journal.Separator, 3);
+            stamps[(key[0], key[1])] = Math.Max(entry.Stamp, stamps.GetValueOrDefault((key[0], key[1])));
+        }
+
+        return stamps;
     }
 
     private static bool IsNamed(string path, string name) =>
