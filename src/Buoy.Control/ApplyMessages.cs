@@ -74,6 +74,9 @@ public sealed record ApplyEnd(string? Error = null)
     /// <summary>A reload has found nothing to commit.</summary>
     public bool IsIdle { get; init; }
 
+    /// <inheritdoc cref="FileResponse.PutBack"/>
+    public IReadOnlyList<string>? PutBack { get; init; }
+
     /// <summary>A reload has left its files to the reload on a node that still lacks one of them.</summary>
     public bool IsPostponed { get; init; }
 

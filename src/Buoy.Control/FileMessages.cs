@@ -141,8 +141,8 @@ public sealed record FileResponse(string Node, string? Error = null)
     /// <summary>The error is that the node lacks a key, which a ring without a cipher does not carry.</summary>
     public bool LacksKey { get; init; }
 
-    /// <summary>A file was put back to its served content after the runtime command that is to be committed.</summary>
-    public bool HasLaterEdit { get; init; }
+    /// <summary>The files that were written with their served content after their runtime command.</summary>
+    public IReadOnlyList<string>? PutBack { get; init; }
 
     /// <summary>After a stage on an active node: a sentence for each name that loses its valid certificate.</summary>
     public IReadOnlyList<string>? LostCertificates { get; init; }

@@ -28,7 +28,7 @@ internal sealed record ApplyServices(
 
     public required Action<string> Warn { get; init; }
 
-    /// <summary>Logs a change of a file on the disk. Any thread may call it.</summary>
+    /// <summary>Logs what happens to a file on the disk. Any thread may call it.</summary>
     public required Action<string> LogWrite { get; init; }
 
     /// <summary>The hub learns this only with its first message, which a node that is alone never gets.</summary>

@@ -65,11 +65,6 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
 
     private FileResponse Stage()
     {
-        if (request.CommandTimes?.Any(command => IsPutBack(command.Key, command.Value)) == true)
-        {
-            return response with { HasLaterEdit = true };
-        }
-
         var version = services.Store.Open(request.Version!);
         if (request.How is RevisionCause.Undo or RevisionCause.Return && ConfigurationOutside(version) is { } path)
         {
@@ -94,6 +89,9 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
             IsCurrent = Changed is null && IsSettled,
             Time = DateTimeOffset.UtcNow,
             Warnings = warnings,
+
+            // Only after the check, during which a reload may have found nothing to commit.
+            PutBack = request.CommandTimes?.Where(IsPutBack).Select(static command => command.Key).ToList(),
         };
         return request.How is RevisionCause.Apply or RevisionCause.Undo or RevisionCause.Return
             ? WithDisk(version, before, tree.Files) : response;
@@ -101,8 +99,12 @@ internal sealed class FileStage(ApplyServices services, TreeBuilder builder, Fil
 
     /// <summary>Nobody waits for the commit of a runtime change, so an operator can undo the change before it.
     /// </summary>
-    private bool IsPutBack(string path, long since) => _served?.Files[path] is { IsOwn: false } served
-        && services.NotesOf(Resource).IsEditedSince(path, since) && FileItem.Of(path).Digest == served.Source;
+    private bool IsPutBack(KeyValuePair<string, long> command)
+    {
+        var (path, time) = command;
+        return _served?.Files[path] is { IsOwn: false } served && services.NotesOf(Resource).IsEditedSince(path, time)
+            && FileItem.Of(path).Digest == served.Source;
+    }
 
     /// <summary>A revision from before a change of the resource's parameters cannot take that change back.</summary>
     private string? ConfigurationOutside(FileSet version) => builder.Setup.Configuration

@@ -13,6 +13,8 @@ internal sealed class RuntimeRecorder(ApplyServices services, ApplyHost host, st
     /// <summary>The command may follow the edit. Most edits never get one, so the pause grows.</summary>
     private const int FirstPauseMs = 1000, LastPauseMs = 60_000, AskMs = 5000;
 
+    /// <summary>By path: the stamp of a command that a later write of the file has overruled.</summary>
+    private readonly Dictionary<string, long> _overruled = [];
     private List<ChangedFile> _edits = [];
     private long _notBefore;
     private int _pauseMs = FirstPauseMs;
@@ -48,16 +50,31 @@ internal sealed class RuntimeRecorder(ApplyServices services, ApplyHost host, st
 
     private void Commit(BalancerSetup setup, List<ChangedFile> files)
     {
-        // A reload may have dropped the commands meanwhile.
         var times = RuntimeRecords.CommandTimes(services.Hub[setup.Name], files);
-        if (times.Count == 0)
+        var overruled = times.Intersect(_overruled).Select(static command => command.Key).ToList();
+        overruled.ForEach(path => times.Remove(path));
+
+        // A reload may have dropped a command meanwhile.
+        bool HasCommand(string path) =>
+            times.ContainsKey(path) || times.Keys.Any(named => RuntimeRecords.IsBeside(path, named));
+        var digests = files.Where(file => HasCommand(file.Path) && !overruled.Contains(file.Path))
+            .ToDictionary(static file => file.Path, static file => file.Digest);
+        if (digests.Count == 0)
         {
             Rest();
             return;
         }
 
-        var digests = files.ToDictionary(static file => file.Path, static file => file.Digest);
-        host.Run(new ApplyRequest { Records = digests, CommandTimes = times }, (_, _) => Rest());
+        host.Run(new ApplyRequest { Records = digests, CommandTimes = times }, (_, end) =>
+        {
+            foreach (string path in end.PutBack ?? [])
+            {
+                _overruled[path] = times[path];
+                services.LogWrite($"left {path} uncommitted: a node got the served file again after its command");
+            }
+
+            Rest();
+        });
     }
 
     private void Rest()

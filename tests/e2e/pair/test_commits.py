@@ -353,16 +353,24 @@ def test_file_that_is_put_back_beats_the_record_of_a_command(start, editor):
     b.write("v.map", "k 1\n")
     time.sleep(4)
     assert (a.read("v.map"), len(revisions(a))) == ("k 0\n", 1)
+
+    # That holds no renewal back.
+    renewed = certificate("a")
+    b.write("certs/a.pem", renewed)
+    pair.active.ask(f"set ssl cert /mnt/etc/certs/a.pem <<\n{renewed.strip()}\n")
+    pair.active.ask("commit ssl cert /mnt/etc/certs/a.pem")
+    until("the renewal is recorded", lambda: a.read("certs/a.pem") == renewed)
+    assert a.read("v.map") == "k 0\n"
     b.write("v.map", "k 0\n")
     a.buoy("reload")
     all_serve(pair, "0 0")
 
-    # The second command is older than the first one's commit, whose write is no edit.
-    for value in 2, 3:
+    # The commands are older than the writes that were committed before, which are no edits.
+    for value in 2, 3, 4:
         pair.active.ask(f"add map /mnt/etc/v.map k{value} {value}")
-    for text in "k 0\nk2 2\n", "k 0\nk2 2\nk3 3\n":
-        b.write("v.map", text)
-        until("it is recorded", lambda wanted=text: a.read("v.map") == wanted)
+    for value, writer in (2, a), (3, b), (4, b):
+        writer.write("v.map", writer.read("v.map") + f"k{value} {value}\n")
+        until("it is recorded", lambda: a.read("v.map") == b.read("v.map"))
 
 
 def test_commits_of_a_partition_are_merged_or_shown(start):

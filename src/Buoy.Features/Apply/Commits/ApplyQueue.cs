@@ -378,9 +378,9 @@ internal sealed class ApplyQueue(uint self, HeldResults results)
             return;
         }
 
-        if (stage.HasLaterEdit)
+        if (stage.PutBack is [_, ..] putBack)
         {
-            Finish(pending, new() { IsIdle = true }, effects);
+            Finish(pending, new() { PutBack = putBack }, effects);
             return;
         }
 

@@ -96,8 +96,8 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
     /// <summary>A node has come or gone meanwhile, so the stage says nothing of the files.</summary>
     public bool IsInterrupted => _staged.Exists(static r => r.IsInterrupted);
 
-    /// <inheritdoc cref="FileResponse.HasLaterEdit"/>
-    public bool HasLaterEdit => _staged.Exists(static r => r.HasLaterEdit);
+    /// <inheritdoc cref="FileResponse.PutBack"/>
+    public List<string> PutBack => [.. _staged.SelectMany(static r => r.PutBack ?? []).Distinct()];
 
     public bool IsInvalid => Failed.Any(static r => r.IsInvalid);
 

@@ -54,6 +54,9 @@ internal sealed class DiskFollower
     private readonly Dictionary<string, DiskNote> _notes = [];
     private readonly List<string> _written = [], _unwritable = [];
 
+    /// <summary>The files that the disk has already as the commit has them.</summary>
+    private readonly List<string> _agreeing = [];
+
     /// <summary>The files that need no copy when they are replaced.</summary>
     private readonly FileTree _stored;
     private readonly FileTree _before;
@@ -126,9 +129,9 @@ internal sealed class DiskFollower
         string? kept = Installer.KeepEdits(item => _stored[item.Path] is { IsOwn: false } served
             && served.Source == item.Digest && _stored.Version != "");
         Installer.Install();
-        foreach (var change in Installer.Changes)
+        foreach (string path in _agreeing.Concat(Installer.Changes.Select(static change => change.Item.Path)))
         {
-            Notes.NoteWritten(change.Item.Path);
+            Notes.NoteCommitted(path);
         }
 
         _written.ForEach(Notes.Remove);
@@ -159,6 +162,7 @@ internal sealed class DiskFollower
         string digest = FileItem.Of(path).Digest;
         if (digest == item.Digest)
         {
+            _agreeing.Add(path);
             return rules.AlignsModes && isWritable;
         }
 

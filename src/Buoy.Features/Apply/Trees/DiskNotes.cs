@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
+using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Trees;
 
@@ -27,8 +28,8 @@ internal sealed class DiskNotes(string directory)
 {
     private readonly string _path = Path.Combine(directory, "notes-1.json");
 
-    /// <summary>By path: the change time that a commit's own write has left.</summary>
-    private readonly Dictionary<string, long> _writtenAt = [];
+    /// <summary>By path: the file's change time when a commit last changed it.</summary>
+    private readonly Dictionary<string, long> _committedAt = [];
     private bool _isUnsaved;
 
     public IEnumerable<string> Paths => All.Keys;
@@ -45,11 +46,15 @@ internal sealed class DiskNotes(string directory)
         All[path] = note;
     }
 
-    public void NoteWritten(string path) => _writtenAt[path] = FilePaths.ChangedAt(path);
+    public void NoteCommitted(string path) => _committedAt[path] = FilePaths.ChangedAt(path);
 
-    /// <summary>Whether anything but a commit has written the file since, even with the content that it had.</summary>
-    public bool IsEditedSince(string path, long time) =>
-        FilePaths.ChangedAt(path) > Math.Max(time, _writtenAt.GetValueOrDefault(path));
+    /// <summary>Whether the file was written after that time and its last commit, even with the same content.</summary>
+    public bool IsEditedSince(string path, long time)
+    {
+        long changedAt = FilePaths.ChangedAt(path);
+        bool isPast = changedAt <= Journal.StampOf(DateTimeOffset.UtcNow);
+        return isPast && changedAt > Math.Max(time, _committedAt.GetValueOrDefault(path));
+    }
 
     public void CopyTo(DiskNotes other)
     {

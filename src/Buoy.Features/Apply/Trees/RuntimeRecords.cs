@@ -46,11 +46,14 @@ internal sealed class RuntimeRecords(TreeBuilder builder, Func<string, string?> 
                       where IsNamed(edit.Path, target.Name) && IsInEffect(edit.Path, target.Kind, target.Name)
                       select (edit.Path, target.Kind);
 
-        // A certificate's key and OCSP response lie beside it.
         var found = matched.ToList();
         return edits.FindAll(edit => found.Exists(match => edit.Path == match.Path
-            || (match.Kind == Certificate && edit.Path.StartsWith(match.Path + '.', StringComparison.Ordinal))));
+            || (match.Kind == Certificate && IsBeside(edit.Path, match.Path))));
     }
+
+    /// <summary>A certificate's key and OCSP response lie beside it.</summary>
+    public static bool IsBeside(string path, string certificate) =>
+        path.StartsWith(certificate + '.', StringComparison.Ordinal);
 
     private static Dictionary<(string Kind, string Name), long> LastCommands(Journal journal)
     {
