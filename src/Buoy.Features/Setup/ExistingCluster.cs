@@ -172,7 +172,8 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     }
 
     /// <summary>Whether a balancer on the floating IP's node has yet to report its bind lines.</summary>
-    public bool AwaitsBinds(string floating) => HasBalancer && OwnersOf(floating) is [_, ..] owners
+    public bool AwaitsBinds(string floating) => OwnersOf(floating) is [_, ..] owners
+        && _resources.Any(static r => r.IsBalancer && r.Value("binpath") is null)
         && !(facts!.Membership.Evidence ?? [])
             .Any(node => owners.Contains(node.Node) && node.Balancers.Any(static b => b.Binds is not null));
 
