@@ -193,14 +193,16 @@ public sealed class MasterTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
+    [InlineData(true, 1)]
+    [InlineData(true, 2)]
+    [InlineData(false, 2)]
     [Long(Tier.Compare)]
-    public void Transfer_BetweenOursAndTheOriginal_KeepsTheSocket(bool toOriginal)
+    public void Transfer_BetweenOursAndTheOriginal_KeepsTheSocket(bool toOriginal, int threads)
     {
         using var original = MasterStage.Original();
         using var ours = MasterStage.Ours();
         var (from, to) = toOriginal ? (ours, original) : (original, ours);
+        from.WriteConfig($"nbthread {threads}");
         File.Copy(from.Config, to.Config, overwrite: true);
         var old = from.Start("-db");
         Assert.True(SpinWait.SpinUntil(() => from.Listeners().Length > 0, Patience));
@@ -208,9 +210,10 @@ public sealed class MasterTests
         Assert.Equal("echo:x", MasterStage.Talk(held));
         string[] sockets = from.Listeners();
         var next = to.Start($"-db -x {from.Folder}/stats.sock -sf {old.Id}");
-
-        // Ours listens with a socket for each thread; the original takes one of them.
         Assert.True(SpinWait.SpinUntil(() => sockets.Any(s => Holds(next.Id, s)), Patience));
+
+        // Ours has a socket for each thread. The original keeps one, and resets what waits in the others.
+        Assert.True(SpinWait.SpinUntil(() => !toOriginal || from.Listeners().Length == 1, Patience));
         using (var fresh = from.Connect())
         {
             // Taken by either, as long as both hold the socket.
