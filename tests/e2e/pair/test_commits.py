@@ -362,7 +362,7 @@ def test_file_that_is_put_back_beats_the_record_of_a_command(start, editor):
     until("the renewal is recorded", lambda: a.read("certs/a.pem") == renewed)
     assert a.read("v.map") == "k 0\n"
     b.write("v.map", "k 0\n")
-    a.buoy("reload")
+    pair.active.buoy("reload")
     all_serve(pair, "0 0")
 
     # The commands are older than the writes that were committed before, which are no edits.
