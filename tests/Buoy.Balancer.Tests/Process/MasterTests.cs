@@ -212,7 +212,7 @@ public sealed class MasterTests
         var next = to.Start($"-db -x {from.Folder}/stats.sock -sf {old.Id}");
         Assert.True(SpinWait.SpinUntil(() => sockets.Any(s => Holds(next.Id, s)), Patience));
 
-        // Ours has a socket for each thread. The original keeps one, and resets what waits in the others.
+        // The original keeps one of our threads' sockets. The close of another resets a client that has just come.
         Assert.True(SpinWait.SpinUntil(() => !toOriginal || from.Listeners().Length == 1, Patience));
         using (var fresh = from.Connect())
         {
