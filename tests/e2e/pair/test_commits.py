@@ -354,11 +354,13 @@ def test_file_that_is_put_back_beats_the_record_of_a_command(start, editor):
     time.sleep(4)
     assert (a.read("v.map"), len(revisions(a))) == ("k 0\n", 1)
 
-    # That holds no renewal back.
+    # That holds no renewal back, and neither does a new mode of the old certificate.
     renewed = certificate("a")
-    b.write("certs/a.pem", renewed)
     pair.active.ask(f"set ssl cert /mnt/etc/certs/a.pem <<\n{renewed.strip()}\n")
     pair.active.ask("commit ssl cert /mnt/etc/certs/a.pem")
+    time.sleep(0.1)
+    a.shell("chmod 600 /mnt/etc/certs/a.pem")
+    b.write("certs/a.pem", renewed)
     until("the renewal is recorded", lambda: a.read("certs/a.pem") == renewed)
     assert a.read("v.map") == "k 0\n"
     b.write("v.map", "k 0\n")

@@ -28,8 +28,11 @@ internal sealed class DiskNotes(string directory)
 {
     private readonly string _path = Path.Combine(directory, "notes-1.json");
 
-    /// <summary>By path: the file's change time when a commit last changed it.</summary>
-    private readonly Dictionary<string, long> _committedAt = [];
+    /// <summary>By path: when the file was written that a commit has last taken or left.</summary>
+    private readonly Dictionary<string, DateTimeOffset> _committedAt = [];
+
+    /// <summary>An earlier write may be that of a previous daemon.</summary>
+    private readonly DateTimeOffset _knownSince = DateTimeOffset.UtcNow;
     private bool _isUnsaved;
 
     public IEnumerable<string> Paths => All.Keys;
@@ -46,14 +49,14 @@ internal sealed class DiskNotes(string directory)
         All[path] = note;
     }
 
-    public void NoteCommitted(string path) => _committedAt[path] = FilePaths.ChangedAt(path);
+    public void NoteCommitted(string path) => _committedAt[path] = WrittenAt(path);
 
     /// <summary>Whether the file was written after that time and its last commit, even with the same content.</summary>
     public bool IsEditedSince(string path, long time)
     {
-        long changedAt = FilePaths.ChangedAt(path);
-        bool isPast = changedAt <= Journal.StampOf(DateTimeOffset.UtcNow);
-        return isPast && changedAt > Math.Max(time, _committedAt.GetValueOrDefault(path));
+        var writtenAt = WrittenAt(path);
+        bool isUnknown = writtenAt > _committedAt.GetValueOrDefault(path, _knownSince);
+        return isUnknown && writtenAt > Journal.TimeOf(time) && writtenAt <= DateTimeOffset.UtcNow;
     }
 
     public void CopyTo(DiskNotes other)
@@ -88,6 +91,9 @@ internal sealed class DiskNotes(string directory)
             // The commit must go on, above all if it is a way back.
         }
     }
+
+    /// <summary>Not the change time, because a chmod of an old certificate must not hold its renewal back.</summary>
+    private static DateTimeOffset WrittenAt(string path) => File.GetLastWriteTimeUtc(FilePaths.Real(path));
 
     private Dictionary<string, DiskNote> Load()
     {
