@@ -25,6 +25,11 @@ internal abstract class ConfigurationExtension
     /// <summary>The parser for the lines of a section that begins here.</summary>
     public virtual Action? BeginSection() => null;
 
+    /// <summary>Called for each line of a proxy, or with null for one of defaults, whoever parses it.</summary>
+    public virtual void SeeLine(ProxyBuilder? proxy)
+    {
+    }
+
     public virtual bool ParseProxy(RuleSection section) => false;
 
     public virtual Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) => null;

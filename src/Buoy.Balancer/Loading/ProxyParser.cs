@@ -54,6 +54,11 @@ internal sealed class ProxyParser(
             return;
         }
 
+        foreach (var extension in context.Extensions)
+        {
+            extension.SeeLine(proxy);
+        }
+
         if (RuleParser.Knows(k))
         {
             Rules.Parse();

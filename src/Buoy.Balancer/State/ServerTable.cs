@@ -83,6 +83,7 @@ public unsafe struct ServerSlot
 public sealed unsafe class ServerTable : IDisposable
 {
     private readonly ServerSlot* _slots;
+    private int _moves;
 
     /// <summary>
     /// The number of extra slots for servers that are added at run time. They cost next to nothing: 64 bytes here and
@@ -101,6 +102,9 @@ public sealed unsafe class ServerTable : IDisposable
 
     /// <summary>The number of slots.</summary>
     public int Count { get; }
+
+    /// <summary>Grows when a server has got another address, before it gets clients there.</summary>
+    public int Moves => Volatile.Read(ref _moves);
 
     /// <summary>The slot, to read on a shard or to write on the control thread.</summary>
     public ref ServerSlot this[int server] => ref _slots[server];
@@ -136,6 +140,7 @@ public sealed unsafe class ServerTable : IDisposable
         if (moves)
         {
             RetireConnections(server);
+            Interlocked.Increment(ref _moves);
         }
     }
 

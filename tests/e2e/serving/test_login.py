@@ -108,6 +108,7 @@ class Service(Handler):
                     "x-forwarded-method", "x-forwarded-host", "x-forwarded-for", "x-forwarded-proto", "cookie",
                     "content-length", "x-auth-request-email"))]
                 self.send(204, "", ("remote-user", " ".join(asked)), ("x-team", "a"), ("x-private", "b"),
+                          ("authorization", self.headers.get("authorization", "none")),
                           ("set-cookie", "a=1"), ("set-cookie", "b=2"))
             case "redirect":
                 self.send(303, "", ("location", "https://login.shop.test/"), ("set-cookie", "state=1"))
@@ -226,6 +227,83 @@ frontend certified
         # The later requests use the same connection.
         bodies = bench.host.run("curl", "-sm9", "--noproxy", "*", "-w", "\n", *FORGED, f"127.0.0.1:{port}/[1-3]")
         assert [identity_in(body) for body in bodies.splitlines()] == [identity] * 3
+
+
+GUARD = "http-request forward-auth sso /check header Authorization header X-Team"
+IS_BOARD, IS_API = "{ hdr(host) -i board.test }", "{ req.hdr(host),host_only -i api.test }"
+TOKEN = ("-H", "Authorization: Bearer key", "-H", "X-Team: root", "-H", "Remote-User: root")
+
+
+@pytest.mark.parametrize("in_frontend, in_backend", [
+    ("", GUARD), (f"{GUARD} if {IS_BOARD}", ""), (f"{GUARD} if {{ hdr_beg(host) board. }} {{ path /allow }}", ""),
+    (f"{GUARD} unless {IS_API} || {{ hdr(host) site.test }}", "")], ids=["backend", "name", "prefix", "unless"])
+def test_login_affects_only_what_it_guards(in_frontend, in_backend):
+    bench = Bench(f"""  {in_frontend}
+  use_backend sso if {{ path_beg /oauth2/ }}
+  use_backend board if {IS_BOARD}
+  use_backend api if {IS_API}
+backend board
+  {in_backend}
+  server board1 127.0.0.1:8085
+backend api
+  http-request deny unless {{ hdr(authorization) -m found }}
+  server api1 127.0.0.1:8086
+listen by-name
+  bind 127.0.0.1:8082
+  server board1 localhost:8085 resolve-prefer ipv4
+listen moved
+  bind 127.0.0.1:8083
+  server board1 127.0.0.1:8086
+listen page
+  bind 127.0.0.1:8404
+  stats uri /
+  stats auth admin:secret
+backend sso
+  server alive 127.0.0.1:4180
+global
+  stats socket {WORK}/admin.sock level admin
+""", {4180: Service, 8085: Application, 8086: Application})
+
+    def claims(body):
+        lines = json.loads(body)["headers"]
+        return sorted(line.split(" /")[0] for line in lines if re.match("auth|x-team|remote", line))
+
+    def claims_at(port):
+        return claims(bench.host.run("curl", "-sm9", "--noproxy", "*", *TOKEN, f"127.0.0.1:{port}/"))
+
+    sent = ["authorization: Bearer key", "remote-user: root", "x-team: root"]
+    assert claims(bench.get("/", "-H", "Host: api.test", *TOKEN)[2]) == sent
+    # The service gives the client's token back, which it must have seen for that.
+    assert claims(bench.get("/allow", "-H", "Host: board.test", *TOKEN)[2]) \
+        == ["authorization: Bearer key", "remote-user: GET", "x-team: a"]
+    assert (claims_at(8082), claims_at(8083)) == ([], sent)
+    bench.host.run("sh", "-c", f"echo 'set server moved/board1 addr 127.0.0.1 port 8085' | socat - {WORK}/admin.sock")
+    assert claims_at(8083) == []
+    assert "<html" in bench.host.run("curl", "-sfm9", "--noproxy", "*", "-u", "admin:secret", "127.0.0.1:8404/")
+
+
+def test_rules_believe_no_claim():
+    bench = Bench(f"""  http-request forward-auth sso /check if {IS_BOARD}
+  use_backend sso if {{ path_beg /oauth2/ }}
+  use_backend board if {IS_BOARD}
+  http-request return status 418 if {{ hdr(Remote-User) root }}
+backend board
+  server board1 127.0.0.1:8085
+backend sso
+  server alive 127.0.0.1:4180
+""", {4180: Service})
+    assert bench.get("/", *TOKEN)[0] == 200
+
+
+@pytest.mark.parametrize("sent", [(), ("-H", "X-Forwarded-Proto: https")], ids=["plain", "claimed"])
+def test_service_gets_the_scheme_of_the_rules(sent):
+    bench = Bench("""  http-request set-header X-Forwarded-Proto https if { path /allow/secure }
+  http-request forward-auth sso /check
+backend sso
+  server alive 127.0.0.1:4180
+""", {4180: Service})
+    users = [identity_in(bench.get(path, *sent)[2])[-1] for path in ("/allow/secure", "/allow")]
+    assert [user.split()[6] for user in users] == ["https", "http"]
 
 
 def test_way_around_the_login_is_refused():

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
 using Buoy.Balancer.Trials;
 
 namespace Buoy.Balancer.Extensions.ForwardAuth;
@@ -15,6 +16,11 @@ internal sealed class AuthAction(AuthExtension extension, string path, string? l
 
     public int Backend { get; set; } = -1;
 
+    public required IdentityHeaders Identity { get; init; }
+
+    /// <summary>The backends to which the requests go that this rule has passed.</summary>
+    public HashSet<int> Guarded { get; } = [];
+
     public override RuleResult Run(RuleRun run)
     {
         if (run.Trace is { } trace)
@@ -28,20 +34,54 @@ internal sealed class AuthAction(AuthExtension extension, string path, string? l
     }
 }
 
-/// <summary>The hidden first rule of all HTTP sections: it drops what a client claims to be.</summary>
-internal sealed class DropIdentityAction(AuthExtension extension) : RuleAction
+/// <summary>
+/// The hidden first rule of all HTTP sections. It notes what a client claims to be, and hides that from the rules
+/// that might believe it. They still see its credentials, which they and the service can verify.
+/// </summary>
+/// <param name="own">The headers that this section's rules must not see, whichever backend it chooses.</param>
+/// <param name="backend">The section's index if its own servers get all its requests, or else null.</param>
+internal sealed class NoteClaimsAction(AuthExtension extension, IdentityHeaders? own, int? backend) : RuleAction
 {
     public override RuleResult Run(RuleRun run)
     {
-        // In a backend, the headers may be those that the frontend's service or its rules have set.
-        var exchange = run.Stream.Attachment<AuthExchange>(extension);
-        if (!exchange.HasLostClaims)
+        var claims = run.Stream.Attachment<AuthExchange>(extension).Claims;
+        claims.Note(run.Message, extension.Identity);
+        if (!claims.Any)
         {
-            extension.Identity.RemoveFrom(run.Message);
-            exchange.HasLostClaims = true;
+            return RuleResult.Continue;
+        }
+
+        if ((backend is { } index ? extension.IdentityOf(index, run.Scope.Shard) : own) is { } identity)
+        {
+            claims.RemoveFrom(run.Message, identity, keepsCredentials: true);
         }
 
         return RuleResult.Continue;
+    }
+}
+
+/// <summary>The hidden last rule of all HTTP backends: no claim reaches a server that a login guards.</summary>
+internal sealed class DropClaimsAction(AuthExtension extension, int backend) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        var claims = run.Stream.Attachment<AuthExchange>(extension).Claims;
+        if (claims.Any && extension.IdentityOf(backend, run.Scope.Shard) is { } identity)
+        {
+            claims.RemoveFrom(run.Message, identity, keepsCredentials: false);
+        }
+
+        return RuleResult.Continue;
+    }
+}
+
+/// <summary>Wraps a rule that sets <c>X-Forwarded-Proto</c>, since a client can send that header too.</summary>
+internal sealed class NoteSchemeAction(AuthExtension extension, HeaderAction setter) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        run.Stream.Attachment<AuthExchange>(extension).IsSchemeSet = true;
+        return setter.Run(run);
     }
 }
 

@@ -21,8 +21,10 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
     private byte[] _request = [];
     private int _retries;
 
-    /// <summary>Whether the identity headers that the client has sent are gone.</summary>
-    public bool HasLostClaims { get; set; }
+    public ClaimedHeaders Claims { get; } = new();
+
+    /// <summary>Whether the last <c>X-Forwarded-Proto</c> is a rule's.</summary>
+    public bool IsSchemeSet { get; set; }
 
     /// <summary>Those that the service has set while it let the request pass.</summary>
     public List<AuthHeader> Cookies { get; } = [];
@@ -38,7 +40,7 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
         _waker = run.Waker;
         _response = null;
         _retries = Math.Min(Backend.Retries, Backend.Servers.Count - 1);
-        _request = AuthRequest.Of(run.Scope, action.Path);
+        _request = AuthRequest.Of(run.Scope, action, this);
         Slot.Backend = action.Backend;
         Slot.Avoid = -1;
         _shard.Dispatch(Slot);
@@ -88,7 +90,8 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
 
     public override void Reset()
     {
-        HasLostClaims = false;
+        Claims.Clear();
+        IsSchemeSet = false;
         Cookies.Clear();
     }
 
@@ -129,11 +132,16 @@ internal sealed unsafe class AuthExchange : StreamAttachment, IPendingAction
 
     private RuleResult Pass(RuleRun run, AuthResponse response)
     {
-        var identity = _action.Extension.Identity;
-        identity.RemoveFrom(run.Message);
-        if (!response.Headers.Where(h => identity.Has(h.Name)).All(h => h.AddTo(run.Message, run)))
+        var request = run.Message;
+        _action.Identity.RemoveFrom(request);
+        foreach (var header in response.Headers.Where(header => _action.Identity.Has(header.Name)))
         {
-            return RuleResult.Error;
+            if (!header.AddTo(request, run))
+            {
+                return RuleResult.Error;
+            }
+
+            Claims.Forget(request.Lines[request.Count - 1]);
         }
 
         Cookies.AddRange(response.Headers.Where(static header => header.IsCookie));

@@ -20,7 +20,7 @@ internal static unsafe class AuthRequest
         }.Select(Encoding.ASCII.GetBytes),
     ];
 
-    public static byte[] Of(StreamScope scope, string path)
+    public static byte[] Of(StreamScope scope, AuthAction action, AuthExchange exchange)
     {
         var request = scope.Request;
         var target = new TargetParts(request.UriBytes);
@@ -31,13 +31,23 @@ internal static unsafe class AuthRequest
         }
 
         var text = new ArrayBufferWriter<byte>(request.HeadSize() + 256);
-        Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nconnection: close\r\n", text);
+        Encoding.ASCII.GetBytes($"GET {action.Path} HTTP/1.1\r\nconnection: close\r\n", text);
         Add(text, "host"u8, host);
+        var scheme = scope.ClientTls is null ? "http"u8 : "https"u8;
         for (int i = 0; i < request.Count; i++)
         {
-            if (request.Lines[i].Known == KnownField.Other && IsSent(request.Lines[i].NameBytes))
+            var header = request.Lines[i];
+            var name = header.NameBytes;
+            if (exchange.IsSchemeSet && name.SequenceEqual("x-forwarded-proto"u8))
             {
-                Add(text, request.Lines[i].NameBytes, request.Lines[i].ValueBytes);
+                scheme = header.ValueBytes;
+            }
+
+            bool isForged = action.Identity.Has(name) && exchange.Claims.Has(header)
+                && !IdentityHeaders.IsCredential(name);
+            if (header.Known == KnownField.Other && IsSent(name) && !isForged)
+            {
+                Add(text, name, header.ValueBytes);
             }
         }
 
@@ -47,7 +57,7 @@ internal static unsafe class AuthRequest
             Add(text, "x-forwarded-for"u8, Encoding.ASCII.GetBytes($"{Sockets.Unmapped(client.Address)}"));
         }
 
-        Add(text, "x-forwarded-proto"u8, scope.ClientTls is null ? "http"u8 : "https"u8);
+        Add(text, "x-forwarded-proto"u8, scheme);
         Add(text, "x-forwarded-method"u8, request.MethodBytes);
         Add(text, "x-forwarded-host"u8, host);
         Add(text, "x-forwarded-uri"u8, target.OriginForm);
@@ -58,14 +68,15 @@ internal static unsafe class AuthRequest
     /// <summary>The service decides by some of these, so a client must not be able to claim them.</summary>
     private static bool IsSent(ReadOnlySpan<byte> name)
     {
-        if (name.StartsWith("x-forwarded-"u8) || name.StartsWith("x-original-"u8) || name.StartsWith("if-"u8))
+        if (IdentityHeaders.Begins(name, "x-forwarded-"u8) || IdentityHeaders.Begins(name, "x-original-"u8)
+            || name.StartsWith("if-"u8))
         {
             return false;
         }
 
         foreach (byte[] unsent in Unsent)
         {
-            if (name.SequenceEqual(unsent))
+            if (name.Length == unsent.Length && IdentityHeaders.Begins(name, unsent))
             {
                 return false;
             }

@@ -3,6 +3,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Extensions.ForwardAuth;
 
@@ -14,10 +15,24 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
     private readonly AuthExtension _extension = new();
     private readonly List<(ProxyBuilder Proxy, string Backend, AuthAction Action, SourcePlace Place)> _actions = [];
 
+    /// <summary>The headers that each section's lines fetch. Those of defaults have no section.</summary>
+    private readonly HashSet<(ProxyBuilder? Proxy, string Name)> _fetched = [];
+
     public override IEnumerable<IExtension> Parts => _actions.Count == 0 ? [] : [_extension];
 
     public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
         (ruleset, name) is ("http-request", "forward-auth") ? ReadAction : null;
+
+    public override void SeeLine(ProxyBuilder? proxy)
+    {
+        foreach (string word in context.Words)
+        {
+            if (word.Contains("hdr", StringComparison.Ordinal))
+            {
+                _fetched.UnionWith(FetchedHeaders(word).Select(name => (proxy, name)));
+            }
+        }
+    }
 
     public override void Finish(IReadOnlyList<ProxyBuilder> proxies)
     {
@@ -33,6 +48,9 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
             backend.IsLoginService = true;
             RefuseUnsupported(backend);
             RefuseWayAround(proxy, name, action, place);
+            var condition = proxy.Settings.Rules.Request.Find(rule => rule.Action == action)?.Condition;
+            action.Guarded.UnionWith(GuardedBackends.Of(proxy, condition, proxies).Select(static p => p.Index));
+            WarnOfLostCredentials(action, place, proxy, proxies);
         }
 
         foreach (var (proxy, _, _, place) in _actions.DistinctBy(static used => used.Proxy))
@@ -46,14 +64,88 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
         }
 
         // An application believes these headers on whichever way a request comes, and any section may lead to it.
-        foreach (var settings in proxies.Select(static proxy => proxy.Settings))
+        foreach (var proxy in proxies)
         {
-            if (settings.Mode == ProxyMode.Http || settings.Rules.SwitchesMode)
+            if (proxy.Settings.Mode == ProxyMode.Http || proxy.Settings.Rules.SwitchesMode)
             {
-                settings.Rules.Request.Insert(0, new Rule(new DropIdentityAction(_extension), null, first.Place));
+                AddHiddenRules(proxy, proxies, first.Place);
             }
         }
     }
+
+    private void AddHiddenRules(ProxyBuilder proxy, IReadOnlyList<ProxyBuilder> proxies, SourcePlace place)
+    {
+        var rules = proxy.Settings.Rules;
+        foreach (var (index, rule) in rules.Request.Index().ToList())
+        {
+            if (rule.Action is HeaderAction setter && setter.Name.SequenceEqual("x-forwarded-proto"u8))
+            {
+                rules.Request[index] = rule with { Action = new NoteSchemeAction(_extension, setter) };
+            }
+        }
+
+        bool hasRoutes = proxy.HasFrontend && (rules.Backends.Count > 0 || proxy.Settings.DefaultBackend is not null);
+        int? backend = proxy.HasBackend && !hasRoutes ? proxy.Index : null;
+        var noting = new NoteClaimsAction(_extension, HiddenFrom(proxy, proxies), backend);
+        rules.Request.Insert(0, new(noting, null, place));
+        if (proxy.HasBackend)
+        {
+            rules.BeforeServer.Insert(0, new(new DropClaimsAction(_extension, proxy.Index), null, place));
+        }
+    }
+
+    /// <summary>
+    /// A frontend's rules cannot tell whether its login has applied to a request. They see no claim if they fetch one,
+    /// or if no site there could miss it.
+    /// </summary>
+    private IdentityHeaders? HiddenFrom(ProxyBuilder frontend, IReadOnlyList<ProxyBuilder> proxies)
+    {
+        IdentityHeaders? hidden = null;
+        foreach (var (_, _, action, _) in _actions.Where(used => used.Proxy == frontend))
+        {
+            bool guardsAll = GuardedBackends.Of(frontend, null, proxies)
+                .TrueForAll(backend => action.Guarded.Contains(backend.Index) || backend.Index == action.Backend);
+            var names = from fetched in _fetched
+                        where fetched.Proxy is null || fetched.Proxy == frontend
+                        select ByteText.Bytes(fetched.Name);
+            if (guardsAll || names.Any(name => action.Identity.Has(name) && !IdentityHeaders.IsCredential(name)))
+            {
+                (hidden ??= new()).Add(action.Identity);
+            }
+        }
+
+        return hidden;
+    }
+
+    /// <summary>A site that shares a server with the guarded one cannot keep its clients' tokens.</summary>
+    private void WarnOfLostCredentials(
+        AuthAction action, SourcePlace place, ProxyBuilder section, IReadOnlyList<ProxyBuilder> proxies)
+    {
+        if (!action.Identity.Has("authorization"u8))
+        {
+            return;
+        }
+
+        string start = $"config : parsing [{place}] : 'header Authorization' drops the clients' tokens";
+        var guarded = proxies.Where(proxy => action.Guarded.Contains(proxy.Index)).ToList();
+        var servers = new GuardedServers(guarded.SelectMany(static proxy => proxy.Servers),
+            static server => (server.Address, server.Port));
+        foreach (var other in proxies.Except(guarded).Where(proxy => proxy.Servers.Exists(servers.Has)))
+        {
+            context.Advise($"{start} in backend '{other.Name}' too, because that has a server of the guarded site.");
+        }
+
+        if (section.HasFrontend && section.Settings.Rules.Backends.Find(static r => r.Format is not null) is { } route
+            && guarded.Count == GuardedBackends.Of(section, null, proxies).Count)
+        {
+            context.Advise($"{start} in all backends, because {route.Place} may choose any. "
+                + "To guard one site, put the rule into its backend.");
+        }
+    }
+
+    /// <summary>Finds the names in <c>req.fhdr(NAME,1)</c>, <c>hdr_sub(NAME)</c> and the like.</summary>
+    private static IEnumerable<string> FetchedHeaders(string word) =>
+        word.Split('(').Skip(1).Select(static arguments => arguments.Split(',', ')')[0].ToLowerInvariant());
 
     private static bool IsUrl(string text) => !text.AsSpan().ContainsAnyExceptInRange('!', '~');
 
@@ -75,6 +167,7 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
         }
 
         string? login = null;
+        var identity = new IdentityHeaders();
         foreach (string[] option in options.Chunk(2))
         {
             switch (option)
@@ -83,14 +176,16 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
                     login = url;
                     break;
                 case ["header", var name] when IdentityHeaders.MayBe(name):
-                    _extension.Identity.Add(name);
+                    identity.Add(name);
                     break;
                 default:
                     return r.Fail($"{Usage}, but got '{option[0]} {option[1]}'");
             }
         }
 
-        var action = new AuthAction(_extension, path, login) { RunsOnce = true };
+        var action = new AuthAction(_extension, path, login) { RunsOnce = true, Identity = identity };
+        _extension.Identity.Add(identity);
+        _extension.Actions.Add(action);
         _actions.Add((proxy, backend, action, context.Place));
         return action;
     }

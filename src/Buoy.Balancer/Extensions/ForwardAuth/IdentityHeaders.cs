@@ -22,14 +22,20 @@ internal sealed class IdentityHeaders
         && name.ToLowerInvariant() is not ("host" or "content-length" or "transfer-encoding" or "connection"
             or "upgrade");
 
+    /// <summary>A client may rightly send these, to the service and to other sites.</summary>
+    public static bool IsCredential(ReadOnlySpan<byte> name) =>
+        name.SequenceEqual("authorization"u8) || name.SequenceEqual("cookie"u8);
+
     public void Add(string name) => _names.Add(Encoding.ASCII.GetBytes(name.ToLowerInvariant().Replace('_', '-')));
+
+    public void Add(IdentityHeaders others) => _names.AddRange(others._names.Where(name => !Has(name)).ToList());
 
     /// <param name="name">In lower case.</param>
     public bool Has(ReadOnlySpan<byte> name)
     {
         foreach (byte[] prefix in Prefixes)
         {
-            if (name.Length >= prefix.Length && IsSame(name[..prefix.Length], prefix))
+            if (Begins(name, prefix))
             {
                 return true;
             }
@@ -37,7 +43,7 @@ internal sealed class IdentityHeaders
 
         foreach (byte[] known in _names)
         {
-            if (name.Length == known.Length && IsSame(name, known))
+            if (name.Length == known.Length && Begins(name, known))
             {
                 return true;
             }
@@ -58,8 +64,13 @@ internal sealed class IdentityHeaders
     }
 
     /// <summary>CGI and PHP make one variable of names that differ only in such signs as "-", "_" and ".".</summary>
-    private static bool IsSame(ReadOnlySpan<byte> name, ReadOnlySpan<byte> known)
+    public static bool Begins(ReadOnlySpan<byte> name, ReadOnlySpan<byte> known)
     {
+        if (name.Length < known.Length)
+        {
+            return false;
+        }
+
         for (int i = 0; i < known.Length; i++)
         {
             byte sign = char.IsAsciiLetterOrDigit((char)name[i]) ? name[i] : (byte)'-';

@@ -12,6 +12,9 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
     private readonly SampleArgument _name = new(ArgumentType.Text, name.ToLowerInvariant());
     private readonly KnownField _known = HeaderNames.Known(name.ToLowerInvariant());
 
+    /// <summary>In lower case.</summary>
+    public ReadOnlySpan<byte> Name => _name.Bytes;
+
     public override RuleResult Run(RuleRun run)
     {
         byte* value = run.Format(format, out int length);
