@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Buoy.Http;
 using Buoy.Replication;
 
 namespace Buoy.Balancer.State;
@@ -25,13 +26,8 @@ internal sealed class PausedSites(IEnumerable<SitePause> pauses)
     /// <param name="now">Seconds since 1970.</param>
     public SitePause? Find(ReadOnlySpan<byte> host, long now)
     {
-        if (host.IndexOf((byte)':') is >= 0 and int colon)
-        {
-            host = host[..colon];
-        }
-
         Span<char> name = stackalloc char[MaxNameLength];
-        if (Ascii.ToLower(host.TrimEnd((byte)'.'), name, out int length) != OperationStatus.Done)
+        if (Ascii.ToLower(HostNames.Bare(host), name, out int length) != OperationStatus.Done)
         {
             return null;
         }

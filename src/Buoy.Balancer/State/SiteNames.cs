@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Patterns;
+using Buoy.Http;
 using Buoy.Metrics.Traffic;
 
 namespace Buoy.Balancer.State;
@@ -49,13 +50,8 @@ internal sealed class SiteNames
     /// <summary>Returns the site of a Host header, or -1.</summary>
     public int Find(ReadOnlySpan<byte> host)
     {
-        if (host.IndexOf((byte)':') is >= 0 and int colon)
-        {
-            host = host[..colon];
-        }
-
         Span<char> name = stackalloc char[MaxNameLength];
-        if (Ascii.ToLower(host.TrimEnd((byte)'.'), name, out int length) != OperationStatus.Done)
+        if (Ascii.ToLower(HostNames.Bare(host), name, out int length) != OperationStatus.Done)
         {
             return -1;
         }

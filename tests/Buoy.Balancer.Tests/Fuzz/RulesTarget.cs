@@ -27,6 +27,7 @@ internal sealed unsafe class RulesTarget : IFuzzTarget, IDisposable
         "", "(a)", "(1)", "(a,-1)", "(1,2)", "(1,2,3)", "(1,a)", "(txn.a)", "(a/b)", "(1.2,int32)", "(for)",
         "(connect,username)", "(connect,21)", "(connack,18)", "(ARGV)", "(normal)", "(txn.a,a)", "(a,1)", "(HS256,a)",
         "(128,MTIzNDU2Nzg5MDEy,Zm9vYmFyZm9vYmFyZm9vYg==,txn.a)", "(MsgType)", "(MAP)", "(::1)", "(192.0.2.1)",
+        "(/a/b)",
     ];
 
     private static readonly string[] Actions =

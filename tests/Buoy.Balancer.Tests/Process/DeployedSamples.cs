@@ -15,7 +15,7 @@ internal static class DeployedSamples
         ["json_query"] = "$.a", ["jwt_verify"] = "HS256,secret", ["mqtt_field_value"] = "connect,username",
         ["rfc7239_field"] = "for", ["secure_memcmp"] = "txn.a", ["strcmp"] = "txn.a", ["set-var"] = "txn.a",
         ["unset-var"] = "txn.a", ["url_enc"] = "query", ["when"] = "error", ["ltime"] = "%c",
-        ["be2dec"] = ".,1", ["be2hex"] = ":,1", ["le2dec"] = ".,1",
+        ["be2dec"] = ".,1", ["be2hex"] = ":,1", ["le2dec"] = ".,1", ["path_reaches"] = "/a",
     };
 
     /// <summary>The sections that the arguments name.</summary>

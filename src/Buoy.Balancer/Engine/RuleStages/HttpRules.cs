@@ -66,7 +66,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         var run = _streams.FillScope(c, st);
         var m = run.Scope.Request;
         m.LoadRequest(_head, _scratch);
-        if (!RuleStage.AddRootPath(run.Scope, m)
+        if (!RuleStage.AddRootPath(run.Scope, m) || (!again && !RuleStage.AddHost(run.Scope, m))
             || !RuleStage.LoadBody(run.Scope, m, content, contentLength, c->RequestBody.Done, _head.Chunked))
         {
             return InternalError(c, 'R');

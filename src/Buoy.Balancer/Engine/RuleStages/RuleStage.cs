@@ -182,6 +182,29 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
+    /// A server takes the host from a target that has one, so rules must find it in the Host header (RFC 9112, 3.2.2).
+    /// Returns false if that header does not fit.
+    /// </summary>
+    public static bool AddHost(SampleScope scope, HttpMessage m)
+    {
+        if (new TargetParts(m.UriBytes) is not { IsAbsolute: true, HostAndPort: [_, ..] host } parts
+            || m.Find("host"u8) >= 0)
+        {
+            return true;
+        }
+
+        var name = "host"u8;
+        byte* kept = scope.Temporary.Take(name.Length);
+        if (kept == null)
+        {
+            return false;
+        }
+
+        name.CopyTo(new(kept, name.Length));
+        return m.Add(kept, name.Length, m.Uri + parts.AuthorityEnd - host.Length, host.Length, KnownField.Host);
+    }
+
+    /// <summary>
     /// Answers a request for <c>monitor-uri</c>, and returns true if it did. This comes before all HTTP rules, and is
     /// not logged.
     /// </summary>

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Language;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Expressions.Samples.Converters;
 
@@ -290,8 +291,7 @@ internal static unsafe class TextConverters
 
     private static bool Host(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
-        int colon = PortColon(sample.Bytes);
-        int length = colon < 0 ? sample.Length : colon;
+        int length = HostNames.Bare(sample.Bytes).Length;
         byte* p = scope.Temporary.Take(length);
         for (int i = 0; p != null && i < length; i++)
         {

@@ -20,6 +20,7 @@ internal static unsafe class UrlFetches
             (SampleScope c, SampleArguments a, ref Sample s) => Url32(c, a, ref s) && WithSource(c, ref s)),
         new("url_ip", "", SampleType.Ipv4, SampleSource.RequestHeaders, UrlAddress),
         new("url_port", "", SampleType.Sint, SampleSource.RequestHeaders, UrlPort),
+        new("path_reaches", "string", SampleType.Bool, SampleSource.RequestHeaders, Reaches, CheckGuardedPath),
         new("req.hdr_names", "[string]", SampleType.Str, SampleSource.RequestHeaders,
             (SampleScope c, SampleArguments a, ref Sample s) => Names(c, c.Request, a, ref s)),
         new("res.hdr_names", "[string]", SampleType.Str, SampleSource.ResponseHeaders,
@@ -29,6 +30,28 @@ internal static unsafe class UrlFetches
         new("res.hdrs", "", SampleType.Bin, SampleSource.ResponseHeaders,
             (SampleScope c, SampleArguments _, ref Sample s) => All(c, c.Response, ref s)),
     ];
+
+    private static string? CheckGuardedPath(SampleArguments arguments, SampleContext context)
+    {
+        if (arguments[0] is not { Text: ['/', ..] } path || path.Text.AsSpan().ContainsAny("?#*;"))
+        {
+            return $"expects a plain path such as /admin, got '{arguments[0]?.Text}'";
+        }
+
+        arguments.Data = new GuardedPath(path.Bytes);
+        return null;
+    }
+
+    private static bool Reaches(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        if (!HttpFetches.Ready(scope, scope.Request, ref sample))
+        {
+            return false;
+        }
+
+        sample.SetBool(((GuardedPath)arguments.Data!).IsReachedBy(scope.Request.Path));
+        return true;
+    }
 
     /// <summary>Host and path, the query string as well where asked for.</summary>
     private static bool Base(SampleScope scope, bool query, ref Sample sample)
