@@ -24,6 +24,9 @@ public sealed record Probe(string Url, string Address, int Timeout = Probe.Defau
 
     public bool IsInsecure { get; init; }
 
+    /// <summary>Whether only the name and the dates of the server's certificate are verified.</summary>
+    public bool TrustsAnyIssuer { get; init; }
+
     /// <summary>Whether only the nodes that have the floating IP run the probe.</summary>
     public bool IsLocal { get; init; }
 

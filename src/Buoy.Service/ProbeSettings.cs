@@ -18,7 +18,7 @@ public sealed class ProbeSettings
     private const string IdPrefix = "buoy-probe-", NamePrefix = "probe-";
 
     private static readonly string[] Names =
-        ["url", "address", "status", "text", "ca", "cert", "timeout", "insecure", "local"];
+        ["url", "address", "status", "text", "ca", "cert", "timeout", "insecure", "local", "any-issuer"];
 
     private readonly OrderedDictionary<string, Probe> _valid = [];
     private readonly OrderedDictionary<string, string> _errors = [];
@@ -58,10 +58,11 @@ public sealed class ProbeSettings
         string id = IdPrefix + Convert.ToHexStringLower(digest[..4]);
         string? insecure = probe.IsInsecure ? "true" : null;
         string? local = probe.IsLocal ? "true" : null;
+        string? anyIssuer = probe.TrustsAnyIssuer ? "true" : null;
         string?[] values =
         [
             probe.Url, probe.Address, probe.Status?.ToString(CultureInfo.InvariantCulture), probe.Text, probe.Ca,
-            probe.Cert, $"{probe.Timeout}", insecure, local,
+            probe.Cert, $"{probe.Timeout}", insecure, local, anyIssuer,
         ];
         var pairs = from pair in Names.Zip(values)
                     where pair.Second is not null
@@ -118,10 +119,12 @@ public sealed class ProbeSettings
         Require(probe.Status is null or (>= 200 and < 600), $"the status is {probe.Status}, expected 200 to 599");
         Require(!probe.OnlyConnects || probe is { Status: null, Text: null },
             "a probe with tcp:// only connects, so it can expect no status and no text");
-        bool hasTlsOption = probe is not { Ca: null, Cert: null, IsInsecure: false };
+        bool hasTlsOption = probe is not { Ca: null, Cert: null, IsInsecure: false, TrustsAnyIssuer: false };
         Require(!hasTlsOption || probe.Url.StartsWith("https:", StringComparison.Ordinal),
-            "--ca, --cert and --insecure need a URL with https://");
+            "--ca, --cert, --any-issuer and --insecure need a URL with https://");
         Require(probe.Ca is null || !probe.IsInsecure, "--insecure would ignore --ca, so give only one of them");
+        Require(!probe.TrustsAnyIssuer || probe is { Ca: null, IsInsecure: false },
+            "--any-issuer excludes --ca and --insecure");
         (string, string?)[] texts = [("URL", probe.Url), ("text", probe.Text), ("CA", probe.Ca), ("cert", probe.Cert)];
         foreach (var (name, value) in texts)
         {
@@ -146,7 +149,7 @@ public sealed class ProbeSettings
         return Validate(new(Value("url") ?? "", Value("address") ?? "", Number("timeout") ?? Probe.DefaultTimeout)
         {
             Status = Number("status"), Text = Value("text"), Ca = Value("ca"), Cert = Value("cert"),
-            IsInsecure = Flag("insecure"), IsLocal = Flag("local"),
+            IsInsecure = Flag("insecure"), IsLocal = Flag("local"), TrustsAnyIssuer = Flag("any-issuer"),
         });
 
         string? Value(string name) => values.GetValueOrDefault(name);

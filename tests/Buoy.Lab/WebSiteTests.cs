@@ -47,6 +47,32 @@ public sealed class WebSiteTests
     public void Names_AsTyped_AreThoseOfDns() => Assert.Equal(["www.example.com", "xn--bcher-kva.example"],
         WebSite.Parse(Plain with { Names = ["WWW.Example.com", "Bücher.example", "www.example.com"] }).Names);
 
+    /// <summary>The expected names are those that Chromium's URL parser gives.</summary>
+    [Theory]
+    [InlineData("www.example.com.", "www.example.com")]
+    [InlineData("Bu\u0308cher.example.", "xn--bcher-kva.example")]
+    [InlineData("\uff33\uff48\uff4f\uff50\u3002example", "shop.example")]
+    [InlineData("\u0130stanbul.example", "xn--istanbul-o0e.example")]
+    [InlineData("stra\u00dfe.example", "xn--strae-oqa.example")]
+    public void Name_IsTheSameForSitesPausesAndProbes(string typed, string name)
+    {
+        Assert.Equal([name], WebSite.Parse(Plain with { Names = [typed] }).Names);
+        Assert.Equal(name, Features.Holds.HoldInput.SiteOf(typed));
+        Assert.Equal($"https://{name}:8443/A.?b", SiteName.InUrl($"https://{typed}:8443/A.?b"));
+    }
+
+    [Fact]
+    public void File_ThatLacksOnlyRules_IsThatOfTheSameOptions()
+    {
+        var site = WebSite.Parse(Plain with { Cert = "fullchain.pem" });
+        string[] added = ["own_name", "site's names", "ciphers", "spellings", "-m reg"];
+        string earlier = string.Join('\n', site.HaproxyCfg().Split('\n').Where(line => !added.Any(line.Contains)));
+        Assert.True(site.IsWrittenIn(site.HaproxyCfg()) && site.IsWrittenIn(earlier));
+        Assert.False(site.IsWrittenIn(earlier.Replace(":8080", ":8081")));
+        Assert.False(site.IsWrittenIn(earlier + "# mine\n"));
+        Assert.False((site with { Names = [.. site.Names, "example.com"] }).IsWrittenIn(site.HaproxyCfg()));
+    }
+
     [Theory]
     [InlineData("https://www.example.com/", "expected a host name")]
     [InlineData("a.example,b.example", "expected a host name")]
@@ -95,7 +121,7 @@ public sealed class WebSiteTests
     [Theory]
     [InlineData("admin@example.com", null, "Shop", "Shop")]
     [InlineData(null, 401, "Other", null)]
-    public void Probe_ExpectsWhatAllServersGive_AndVerifiesNoCertificate(
+    public void Probe_ExpectsWhatAllServersGive_AndTrustsAnyIssuer(
         string? acme, int? status, string secondTitle, string? text)
     {
         var site = WebSite.Parse(Plain with { Acme = acme });
@@ -103,8 +129,8 @@ public sealed class WebSiteTests
         SiteServer[] servers = [first, first with { Text = secondTitle }, new(site.Servers[1], "is down", null)];
         var probe = new SitePlan(site, null, false, servers).ProbeFor("192.0.2.9", isRouted: true);
         Assert.Equal($"{(acme is null ? "http" : "https")}://www.example.com/", probe.Url);
-        Assert.Equal((status, text, acme is not null), (probe.Status, probe.Text, probe.IsInsecure));
-        Assert.True(probe.IsLocal);
+        Assert.Equal((status, text, acme is not null), (probe.Status, probe.Text, probe.TrustsAnyIssuer));
+        Assert.True(probe is { IsLocal: true, IsInsecure: false });
     }
 
     private static void AssertRefused(SiteOptions options, string why) =>

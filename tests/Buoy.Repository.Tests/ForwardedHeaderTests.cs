@@ -9,6 +9,8 @@ public sealed class ForwardedHeaderTests
     [
         "http-request del-header Forwarded", "http-request del-header X-Real-IP",
         "http-request del-header X-Forwarded- -m beg",
+        "http-request del-header ^(x.forwarded.|(x.real|x.client|true.client|client).ip$|x.(original|rewrite).ur"
+            + "|proxy$) -m reg",
     ];
 
     [Fact]

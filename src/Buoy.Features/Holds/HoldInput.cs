@@ -1,5 +1,6 @@
 using System.Globalization;
 using Buoy.Features.Protection;
+using Buoy.Features.Setup;
 using Buoy.Replication;
 
 namespace Buoy.Features.Holds;
@@ -30,14 +31,14 @@ internal static class HoldInput
     /// <summary>Returns the name as a Host header has it, in lower case.</summary>
     public static string SiteOf(string text)
     {
-        string name = text.TrimEnd('.').ToLowerInvariant();
+        string name = SiteName.Canonical(text);
         if (IsSite(name))
         {
             return name;
         }
 
         throw new FormatException(
-            $"the site is '{Quoted(text)}', expected a host name in ASCII, such as shop.example.com or *.example.com");
+            $"the site is '{Quoted(text)}', expected a host name, such as shop.example.com or *.example.com");
     }
 
     public static bool IsSite(string name)

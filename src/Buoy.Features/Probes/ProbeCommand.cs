@@ -5,6 +5,7 @@ using System.Net;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Features.Setup;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using static Buoy.Features.Daily.DailyTask;
@@ -85,6 +86,7 @@ internal static class ProbeCommand
         status.CustomParser = static result => ParseNumber(result, "--status", "one status, such as 200");
         var text = Option<string?>("--text", "TEXT", "expect this text in the first MiB of the body");
         var ca = Option<string?>("--ca", "FILE", "trust only this PEM file, which every node must have");
+        var anyIssuer = Option<bool>("--any-issuer", null, "verify only the certificate's name and dates");
         var insecure = Option<bool>("--insecure", null, "verify neither the chain nor the name");
         var cert = Option<string?>("--cert", "FILE", "present the client certificate and key of this PEM file");
         var timeout = Option<int>("--timeout", "SECONDS", "time limit of a request");
@@ -95,15 +97,17 @@ internal static class ProbeCommand
         var command = Describe("add", "Tries a request on every node, and stores it with the status that it got. It "
             + "replaces a probe with the same URL and address.", $"probe add {Example}");
         command.Add(url);
-        Array.ForEach<Option>([status, text, ca, insecure, cert, timeout, address, local], command.Add);
+        Array.ForEach<Option>([status, text, ca, anyIssuer, insecure, cert, timeout, address, local], command.Add);
         command.SetAction(p => Run("probe add", task =>
         {
             task.AwaitIdle();
-            string target = ChooseAddress(task.ReadOverview(), p.GetValue(url)!, p.GetValue(address));
-            Add(task, ProbeSettings.Validate(new(p.GetValue(url)!, target, p.GetValue(timeout))
+            string wanted = SiteName.InUrl(p.GetValue(url)!);
+            string target = ChooseAddress(task.ReadOverview(), wanted, p.GetValue(address));
+            Add(task, ProbeSettings.Validate(new(wanted, target, p.GetValue(timeout))
             {
                 Status = p.GetValue(status), Text = p.GetValue(text), Ca = FullPath(p.GetValue(ca)),
                 Cert = FullPath(p.GetValue(cert)), IsInsecure = p.GetValue(insecure), IsLocal = p.GetValue(local),
+                TrustsAnyIssuer = p.GetValue(anyIssuer),
             }));
             task.Finish(settles: false);
         }));
@@ -247,7 +251,7 @@ internal static class ProbeCommand
     {
         if (result.IsCertificateFault)
         {
-            return "--ca FILE names a private authority, and --insecure verifies nothing.";
+            return "--ca FILE names a private authority, --any-issuer trusts any, and --insecure verifies nothing.";
         }
 
         if (result.Status is not { } code || code < 400 || code == probe.Status)
@@ -276,7 +280,9 @@ internal static class ProbeCommand
     {
         var o = task.ReadOverview();
         string? address = named is null ? null : AddressCommand.Find(o, named)?.Address ?? named;
-        bool IsMeant(Probe probe) => ProbeSettings.NormalUrl(url, probe.Address) == probe.Url
+        bool HasUrl(Probe probe) => ProbeSettings.NormalUrl(url, probe.Address) == probe.Url
+            || ProbeSettings.NormalUrl(SiteName.InUrl(url), probe.Address) == probe.Url;
+        bool IsMeant(Probe probe) => HasUrl(probe)
             && (address is null || (IPAddress.TryParse(address, out var ip) && ip.Equals(probe.Target.Address)));
         var meant = o.Probes.All.Where(IsMeant).ToList();
         if (meant.Count == 0)

@@ -18,7 +18,7 @@ public sealed class ProbeTls : IDisposable
     /// </summary>
     private const int MaxFileSize = 4 << 20;
 
-    private readonly bool _isInsecure;
+    private readonly bool _isInsecure, _trustsAnyIssuer;
     private readonly X509Certificate2Collection? _authorities, _clientChain;
     private readonly X509Certificate2? _client;
 
@@ -32,6 +32,7 @@ public sealed class ProbeTls : IDisposable
     internal ProbeTls(Probe probe)
     {
         _isInsecure = probe.IsInsecure;
+        _trustsAnyIssuer = probe.TrustsAnyIssuer;
         _authorities = Load(probe.Ca, "certificate", ReadAll);
         _clientChain = Load(probe.Cert, "certificate", ReadAll);
         _client = Load(probe.Cert, "key of its certificate", ReadWithKey);
@@ -104,7 +105,8 @@ public sealed class ProbeTls : IDisposable
         }
 
         var policy = options.CertificateChainPolicy!;
-        policy.TrustMode = _authorities is null ? X509ChainTrustMode.System : X509ChainTrustMode.CustomRootTrust;
+        bool usesSystem = _authorities is null && !_trustsAnyIssuer;
+        policy.TrustMode = usesSystem ? X509ChainTrustMode.System : X509ChainTrustMode.CustomRootTrust;
         policy.CustomTrustStore.AddRange(_authorities ?? []);
         options.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
         {
@@ -202,6 +204,11 @@ public sealed class ProbeTls : IDisposable
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) || hasOnlyOtherKind)
         {
             return $"a certificate for another name ({string.Join(", ", names.DefaultIfEmpty(leaf.Subject))})";
+        }
+
+        if (_trustsAnyIssuer)
+        {
+            return IsValidNow(leaf) ? null : NotValidNow(leaf);
         }
 
         if (leaf.Extensions.OfType<X509KeyUsageExtension>().Any(static usage => (usage.KeyUsages & ServerUsages) == 0))

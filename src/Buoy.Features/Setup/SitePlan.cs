@@ -20,6 +20,9 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
     /// <summary>The port at which clients arrive, or null for the usual one.</summary>
     public int? Port { get; init; }
 
+    /// <summary>The certificate's names that the site does not have.</summary>
+    public IReadOnlyList<string> OtherNames { get; init; } = [];
+
     private byte[] Config => Encoding.UTF8.GetBytes(Site.HaproxyCfg());
 
     /// <summary>Throws <see cref="FormatException"/> with a message for the user, or what reading throws.</summary>
@@ -47,6 +50,7 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
         return plan with
         {
             IsSelfSigned = certificate?.Chain == ChainKind.SelfSigned, Servers = SiteServer.AskAll(site),
+            OtherNames = [.. certificate?.Names.Except(site.Names, StringComparer.OrdinalIgnoreCase) ?? []],
         };
     }
 
@@ -58,11 +62,17 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
             InitCommand.WriteMissing(WebSite.Certificate, () => Pem, NodeFiles.Secret);
         }
 
-        if (File.Exists(NodeFiles.Balancer) && !Has(NodeFiles.Balancer, Config))
+        if (File.Exists(NodeFiles.Balancer) && !IsRepeated())
         {
             string kept = Enumerable.Range(1, int.MaxValue).Select(KeptName).First(static name => !Path.Exists(name));
             File.Move(NodeFiles.Balancer, kept);
             Console.WriteLine($"kept the previous haproxy.cfg, which had no site, as {kept}");
+        }
+
+        if (OtherNames.Count > 0 && !File.Exists(NodeFiles.Balancer))
+        {
+            Console.WriteLine($"The certificate is also for {string.Join(", ", OtherNames)}. A name that no site has "
+                + "gets 421.\nTo serve one as this site, add it to the line 'acl own_name' and run buoy apply.");
         }
 
         InitCommand.WriteMissing(NodeFiles.Balancer, () => Config, NodeFiles.Private, NodeFiles.BalancerGroup);
@@ -126,8 +136,8 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
     }
 
     /// <summary>
-    /// The probe verifies no certificate. ACME may not have issued it yet, and a node that joins later may not trust
-    /// its authority. An apply and the status look at certificates anyway.
+    /// The probe verifies the certificate's name and dates, but not its issuer. ACME may not have issued it yet, and a
+    /// node that joins later may not trust its authority.
     /// </summary>
     /// <param name="isRouted">Whether the floating IP is announced by BGP, so that only its node can reach it.</param>
     internal Probe ProbeFor(string address, bool isRouted)
@@ -139,7 +149,7 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
             Text = serving.Select(static s => s.Text).Distinct().ToList() is [var text] ? text : null,
             Status = serving.Select(static s => s.Status).Distinct().ToList() is [> BadRequest and var code]
                 ? code : null,
-            IsInsecure = Site.HasTls,
+            TrustsAnyIssuer = Site.HasTls,
             IsLocal = isRouted,
         };
     }
@@ -147,10 +157,10 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
     private string CommandFor(Probe probe, bool namesAddress)
     {
         string text = ShellWord.Quote(probe.Text ?? "WORDS");
-        string insecure = IsSelfSigned ? " --insecure" : "";
+        string issuer = probe.TrustsAnyIssuer ? " --any-issuer" : "";
         string local = probe.IsLocal ? " --local" : "";
         string target = namesAddress ? $" --address {probe.Address}" : "";
-        return $"buoy probe add {probe.Url} --text {text}{insecure}{local}{target}";
+        return $"buoy probe add {probe.Url} --text {text}{issuer}{local}{target}";
     }
 
     private static string KeptName(int number) =>
@@ -206,10 +216,12 @@ internal sealed record SitePlan(WebSite Site, byte[]? Pem, bool IsSelfSigned, IR
         return !keywords.Overlaps(["frontend", "backend", "listen", "log-forward", "bind", "dgram-bind", "server"]);
     }
 
+    private bool IsRepeated() => Site.IsWrittenIn(File.ReadAllText(NodeFiles.Balancer));
+
     private void RefuseOtherFiles()
     {
         bool hasConfig = File.Exists(NodeFiles.Balancer);
-        bool isRepeated = hasConfig && Has(NodeFiles.Balancer, Config);
+        bool isRepeated = hasConfig && IsRepeated();
         if (hasConfig && !isRepeated && !HasPlaceholder())
         {
             throw new FormatException($"{NodeFiles.Balancer} exists, and is not what these options would write. To "

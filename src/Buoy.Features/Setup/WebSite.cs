@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
 
@@ -29,6 +28,14 @@ internal sealed partial record WebSite(
     public const string AcmeName = "letsencrypt", AcmeMap = "virt@acme", ChallengePath = "/.well-known/acme-challenge/";
 
     public const string Experimental = "expose-experimental-directives", TlsOptions = "ssl alpn h2,http/1.1";
+
+    /// <summary>The suites of TLS 1.2 that have forward secrecy, which all of TLS 1.3 have.</summary>
+    public const string Ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES";
+
+    public const string CiphersKeyword = "ssl-default-bind-ciphers";
+
+    private const string HostSetter = "http-request set-header Host",
+        NameRefusal = "http-request deny deny_status 421 unless own_name";
 
     private const string Redispatch = "option redispatch 1", ConnectTimeout = "timeout connect 2s",
         ServerTimeout = "timeout server 1m", TunnelTimeout = "timeout tunnel 1h";
@@ -80,7 +87,7 @@ internal sealed partial record WebSite(
     /// <param name="certificate">The file that has the certificate and its key.</param>
     public string HaproxyCfg(string certificate = Certificate)
     {
-        List<string> backend = ["backend web", .. BackendLines("web")];
+        List<string> backend = ["backend web", .. NameCheck(), .. BackendLines("web")];
         IEnumerable<string>[] sections =
             [Global(), Defaults(), AcmeSection(), Redirect(), Frontend(certificate), backend];
         var texts = sections.Select(static lines => string.Concat(lines.Select(static line => line + "\n")));
@@ -118,9 +125,35 @@ internal sealed partial record WebSite(
         "  http-request del-header Forwarded",
         "  http-request del-header X-Real-IP",
         "  http-request del-header X-Forwarded- -m beg",
+        "  # So are their spellings with _, which CGI and PHP read alike, and others that applications believe.",
+        "  http-request del-header ^(x.forwarded.|(x.real|x.client|true.client|client).ip$|x.(original|rewrite).ur"
+            + "|proxy$) -m reg",
         "  http-request set-header X-Forwarded-For %[src]",
         $"  http-request set-header X-Forwarded-Proto {scheme}",
     ];
+
+    /// <summary>
+    /// Whether a file is the one of these options. It may lack rules and ciphers, so that a command that has written
+    /// fewer of them can still be repeated.
+    /// </summary>
+    public bool IsWrittenIn(string file)
+    {
+        string[] optional = ["#", "acl own_name ", "http-request del-header ", HostSetter, NameRefusal, CiphersKeyword];
+        var found = new Queue<string>(file.Split('\n'));
+        foreach (string line in HaproxyCfg().Split('\n'))
+        {
+            if (found.TryPeek(out string? next) && next == line)
+            {
+                found.Dequeue();
+            }
+            else if (!Array.Exists(optional, start => line.StartsWith($"  {start}", StringComparison.Ordinal)))
+            {
+                return false;
+            }
+        }
+
+        return found.Count == 0;
+    }
 
     public static string ParseName(string typed, SiteOptions options)
     {
@@ -135,14 +168,7 @@ internal sealed partial record WebSite(
             throw new FormatException($"{given}: {advice}");
         }
 
-        // Without ICU, .NET cannot compose a letter and its accent, and would encode another name.
-        if (typed.AsSpan().ContainsAnyInRange('\u0300', '\u036f'))
-        {
-            throw new FormatException($"{given}, with a letter and its accent as two characters. Expected "
-                + "them as one, or the name's form with xn--");
-        }
-
-        string name = ToAscii(typed).ToLowerInvariant();
+        string name = SiteName.Canonical(typed);
         if (!HostName().IsMatch(name))
         {
             throw new FormatException($"{given}, expected a host name, as in www.example.com");
@@ -161,19 +187,6 @@ internal sealed partial record WebSite(
         return name;
     }
 
-    /// <summary>Returns a name as it stands in DNS and in certificates, or unchanged if it has no such form.</summary>
-    private static string ToAscii(string name)
-    {
-        try
-        {
-            return new IdnMapping().GetAscii(name.ToLowerInvariant());
-        }
-        catch (ArgumentException)
-        {
-            return name;
-        }
-    }
-
     /// <summary>A host name is refused, because a balancer that cannot look it up does not start.</summary>
     /// <param name="label">What a message calls it.</param>
     public static IPEndPoint ParseServer(string typed, string label)
@@ -189,6 +202,18 @@ internal sealed partial record WebSite(
         return server!;
     }
 
+    /// <summary>
+    /// It stands in the backend, so that a route which is added to the frontend needs no further line. The server gets
+    /// the site's name in place of an address, for which it might choose a site that has a login.
+    /// </summary>
+    private string[] NameCheck() =>
+    [
+        "  # The site's names. A bare address stands for the first. Any other name gets 421, and reaches no server.",
+        $"  acl own_name req.hdr(host),host_only -i {string.Join(' ', Names)}",
+        $"  {HostSetter} {Names[0]} unless own_name || {{ req.hdr(host),host_only -m reg ^[^[]*[a-z] }}",
+        $"  {NameRefusal}",
+    ];
+
     private IEnumerable<string> Global()
     {
         yield return "# buoy init wrote this file, and it is yours to edit. After a change: buoy apply";
@@ -197,6 +222,8 @@ internal sealed partial record WebSite(
         yield return "  stats socket /run/haproxy/admin.sock mode 660 level admin";
         yield return "  user haproxy";
         yield return "  group haproxy";
+        yield return "  # TLS offers only ciphers with forward secrecy.";
+        yield return $"  {CiphersKeyword} {Ciphers}";
         if (Contact is not null)
         {
             yield return "  # HAProxy counts ACME as experimental.";

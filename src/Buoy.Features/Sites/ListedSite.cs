@@ -3,7 +3,7 @@ using Buoy.Features.Sites.Editing;
 namespace Buoy.Features.Sites;
 
 /// <summary>A row of <c>buoy site list</c>. Scripts read its JSON, so no property may be renamed.</summary>
-/// <param name="Names">Empty for a default backend, which gets all other names.</param>
+/// <param name="Names">Empty for a default backend that takes all other names.</param>
 /// <param name="Tls">Whether one of its frontends has TLS.</param>
 internal sealed record ListedSite(
     IReadOnlyList<string> Names, string Backend, IReadOnlyList<string> Frontends, bool Tls,
@@ -19,7 +19,8 @@ internal sealed record ListedSite(
         var others = from entrance in Entrance.Of(draft)
                      let backend = proxies.ElementAtOrDefault(entrance.Proxy.DefaultBackend ?? -1)
                      where backend is { Servers.Count: > 0 }
-                     select (Entrance: entrance, Names: "", Backend: backend.Name);
+                     let names = NamesTakenBy(draft.SectionOf(backend))
+                     select (Entrance: entrance, Names: string.Join(' ', names), Backend: backend.Name);
         return
         [
             .. from site in named.Concat(others).GroupBy(static way => (way.Names, way.Backend), way => way.Entrance)
@@ -29,6 +30,13 @@ internal sealed record ListedSite(
                    [.. servers.Where(static server => !server.Unseen).Select(static server => server.Name)]),
         ];
     }
+
+    private static IEnumerable<string> NamesTakenBy(ConfigSection? backend) =>
+        from rule in backend?.Lines.Where(RouteOrder.ChecksName) ?? []
+        from test in HostCondition.Of(rule, backend!).Tests
+        where !test.MustHold
+        from name in HostCondition.NamesOf(test.Words) ?? []
+        select name;
 
     public string[] Cells() =>
     [

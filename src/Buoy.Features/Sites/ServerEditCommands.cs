@@ -27,8 +27,8 @@ internal static class ServerEditCommands
         command.Add(backend);
         command.Add(address);
         command.Add(share);
-        return new EditOptions("also if the server does not respond, or the commit does harm").Complete(
-            command, "server add", (edit, p) => Add(edit, p.GetValue(backend)!,
+        return new EditOptions("also if the server does not respond, another site guards it, or the commit does harm")
+            .Complete(command, "server add", (edit, p) => Add(edit, p.GetValue(backend)!,
                 WebSite.ParseServer(p.GetValue(address)!, "the server"),
                 p.GetValue(share) is { } typed ? ServerShare.Parse(typed) : null));
     }
@@ -90,6 +90,11 @@ internal static class ServerEditCommands
 
             Commit(edit, edits, $"{backend}/{known}");
             return;
+        }
+
+        if (!edit.IsForced)
+        {
+            edits.RequireNoWayAround(address);
         }
 
         string name = edits.Add(address, share);

@@ -68,7 +68,8 @@ internal static class SiteCommand
             "site add shop.example.com --server 10.0.0.5:80 10.0.0.6:80 --acme admin@example.com");
         command.Add(names);
         Array.ForEach<Option>([.. options.All, frontend], command.Add);
-        return new EditOptions("take a certificate that browsers would refuse, and keep a commit that does harm")
+        return new EditOptions("take a certificate that browsers would refuse or servers that another site guards, "
+                + "and keep a commit that does harm")
             .Complete(command, "site add", (edit, p) =>
                 Add(edit, options.Read(p, p.GetValue(names)!) with { NamesAre = "the site" }, p.GetValue(frontend)));
     }
@@ -90,7 +91,7 @@ internal static class SiteCommand
     private static void Add(EditTask edit, SiteOptions options, string? frontend)
     {
         var site = WebSite.Parse(options);
-        var addition = new SiteAddition(edit.Draft, site, frontend);
+        var addition = new SiteAddition(edit.Draft, site, frontend) { IsForced = edit.IsForced };
         var entry = addition.Make();
         var model = edit.Task.ReadOverview().Model;
         var floating = model.FloatingIps.Values.Where(ip => ip.Address is not null && !model.IsReturnAddress(ip))
@@ -156,7 +157,8 @@ internal static class SiteCommand
         }
 
         // The probes go first, because their failure would take the commit back.
-        var probes = edit.Task.ReadOverview().Probes.All.Where(p => names.Contains(new Uri(p.Url).IdnHost)).ToList();
+        var probes = edit.Task.ReadOverview().Probes.All
+            .Where(probe => names.Contains(SiteName.Canonical(new Uri(probe.Url).IdnHost))).ToList();
         EditProbes(edit.Task, cib => ProbeSettings.Remove(cib, probes.Contains));
         try
         {

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Features.Setup;
 using Buoy.Metrics.Traffic;
 
 namespace Buoy.Features.Traffic;
@@ -117,7 +118,7 @@ internal static class TrafficCommand
             return query;
         }
 
-        string[] forms = site is null ? [name] : [name.ToLowerInvariant(), name, TrafficSubject.SiteOfFrontend(name)];
+        string[] forms = site is null ? [name] : [SiteName.Canonical(name), name, TrafficSubject.SiteOfFrontend(name)];
         List<string> Known(TrafficAnswer answer) => [.. NamesOf(site is null ? answer.Backends : answer.Sites)];
         var known = Known(Today(task));
         if (!forms.Intersect(known).Any())

@@ -83,6 +83,8 @@ public sealed class ProbeClientTests : IDisposable
         var server = Chain(Issue(name, _intermediate, days), hasChain);
         Assert.StartsWith(got, (await Ask(Secure, server)).Got);
         Assert.True((await Ask(Secure with { Ca = null, IsInsecure = true }, server)).Passed);
+        var ofAnyIssuer = await Ask(Secure with { Ca = null, TrustsAnyIssuer = true }, server);
+        Assert.StartsWith(hasChain ? got : "status 200", ofAnyIssuer.Got);
     }
 
     [Fact]

@@ -185,6 +185,39 @@ public sealed class SiteEditTests
         Assert.Throws<FormatException>(() => file.Add(EditedFile.Site("acme", Shop)));
     }
 
+    /// <summary>The backend intra has the new site's first server.</summary>
+    [Theory]
+    [InlineData("", "", false)]
+    [InlineData("", "http-request deny unless { src 10.0.0.0/8 }", true)]
+    [InlineData("", "http-request forward-auth wiki /check", true)]
+    [InlineData("", "http-request auth if { path_reaches(/admin) }", true)]
+    [InlineData("", "http-request deny deny_status 421 unless { hdr(host) intra.test }", false)]
+    [InlineData("", "http-request redirect location /a if { path / }", false)]
+    [InlineData("http-request deny unless { src 10.0.0.0/8 }", "", false)]
+    [InlineData("http-request deny if { hdr(host) intra.test } !{ src 10.0.0.0/8 }", "", true)]
+    [InlineData("http-request deny if is_wiki !{ src 10.0.0.0/8 }", "", false)]
+    [InlineData("use_backend intra if { hdr(host) staff.test } { src 10.0.0.0/8 }", "", true)]
+    public void GuardedServers_GetNoOpenNameUnasked(string inFrontend, string inBackend, bool isRefused)
+    {
+        const string Routes = "use_backend wiki if is_wiki;use_backend intra if { hdr(host) intra.test }";
+        using var file = new EditedFile(WithRules($"{inFrontend};{Routes}")
+            + $"backend intra\n    {inBackend}\n    server intra1 10.9.0.1:80\n");
+        var site = EditedFile.Site("plain", Shop);
+        var ofServer = Record.Exception(() => new ServerEdits(file.Read(), "wiki").RequireNoWayAround(site.Servers[0]));
+        var ofSite = Record.Exception(() => new SiteAddition(file.Read(), site).Make());
+        Assert.All([ofServer, ofSite],
+            refusal => Assert.Equal(isRefused, refusal?.Message.Contains("a server of backend intra") ?? false));
+        file.Edit(draft => new SiteAddition(draft, site) { IsForced = true }.Make());
+        Assert.Contains($"backend {Shop}", file.Text);
+    }
+
+    [Fact]
+    public void FirstSite_IsListedWithItsNames()
+    {
+        using var file = new EditedFile(EditedFile.Site("plain", "a.example", "b.example").HaproxyCfg());
+        Assert.Equal(["a.example", "b.example"], Assert.Single(ListedSite.Of(file.Read())).Names);
+    }
+
     private static string WithRules(string rules) => EditedFile.Style("named-acls").Replace(
         "    use_backend blog if is_blog\n    use_backend wiki if is_wiki\n",
         string.Concat(rules.Split(';', StringSplitOptions.RemoveEmptyEntries).Select(static rule => $"    {rule}\n")))

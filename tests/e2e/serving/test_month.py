@@ -76,6 +76,26 @@ def test_site_is_added_and_removed():
     month.await_ok()
 
 
+def test_guarded_servers_need_force_and_the_probe_knows_the_name():
+    month = Month()
+    first, _ = month.nodes
+    first.shell(CERTIFICATE.format(SHOP, "fullchain.pem", "privkey.pem"))
+    first.shell(f"buoy site add {SHOP.upper()}. {SHOP_SERVERS} --cert fullchain.pem --key privkey.pem")
+    first.shell(f"sed -i '/^backend {SHOP}/a\\  http-request auth if {{ path_reaches(/admin) }}' {HAPROXY_CFG}")
+    first.shell("buoy apply --yes")
+    before = files(month)
+    for command in f"site add blog.example.com {SHOP_SERVERS}", f"server add web {CLIENT}:8083":
+        assert f"is a server of backend {SHOP}" in refused(first, f"buoy {command}") and files(month) == before
+    first.shell(f"buoy site add blog.example.com {SHOP_SERVERS} --force")
+    assert get(month, "http://blog.example.com./") in ("8083", "8084")
+    month.await_ok()
+
+    # The frontend has strict-sni, so a certificate for another name would fail any probe.
+    first.shell(f"sed -i 's/ strict-sni//' {HAPROXY_CFG}; {CERTIFICATE.format('other.test', 'a.crt', 'a.key')}")
+    first.shell(f"cat a.crt a.key >/etc/haproxy/{SHOP}.pem; buoy apply --force")
+    require(60, lambda: "a certificate for another name" in first.attempt("buoy status")[1], "the status says so", 1)
+
+
 def test_sites_get_their_certificates_from_the_authority():
     config = CONFIG.replace("defaults\n", f"""\thttpclient.ssl.verify none
 \texpose-experimental-directives

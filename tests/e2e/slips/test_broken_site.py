@@ -11,7 +11,7 @@ from lab.slips.scene import Scene, is_stopped
 from lab.stack import HAPROXY_CFG
 from lab.system import now, require, until
 
-SITE = site_file()
+SITE = site_file().replace("-i www.example.com", f"-i www.example.com {DOMAIN}")
 RULE, NODES = "http-request del-header Forwarded", f"192.168.4.11, 192.168.4.12, {FLOATING}"
 EDITS = {
     "PROXY header demanded": ("site.pem", "site.pem accept-proxy"),

@@ -90,7 +90,8 @@ def web_site(pair: Pair) -> None:
         raise Failure("the tutorial's site does not respond")
     # The lab's page is empty, so this probe can expect no text.
     on(first, "buoy probe add https://www.example.com/ --insecure")
-    first.write(HAPROXY_CFG, site_file().replace("frontend https\n", "frontend https\n" + LAB_BINDS))
+    config = site_file().replace("frontend https\n", "frontend https\n" + LAB_BINDS)
+    first.write(HAPROXY_CFG, config.replace("-i www.example.com", "-i www.example.com lab"))
     on(first, "buoy apply")
     on(second, drain)
     with pair.clients("deployment", steps.UNNOTICED):

@@ -51,6 +51,15 @@ internal sealed class ConfigDraft(BalancerConfig config, List<ConfigText> files)
     public ConfigSection? SectionOf(ProxyConfig proxy) =>
         LineAt(proxy.Place) is { } header ? header.File.Sections.Find(section => section.Header == header) : null;
 
+    /// <summary>Returns the section's defaults, and those that they have in turn.</summary>
+    public IEnumerable<ConfigSection> DefaultsOf(ConfigSection section)
+    {
+        var earlier = Sections.TakeWhile(s => s != section).Where(static s => s.Kind == "defaults");
+        var own = section is { From: null, Kind: "defaults" } ? null
+            : earlier.LastOrDefault(defaults => section.From is null || defaults.Name == section.From);
+        return own is null ? [] : [own, .. DefaultsOf(own)];
+    }
+
     /// <summary>A comment stays with the line below it.</summary>
     public void InsertAbove(ConfigLine line, params IEnumerable<string> lines)
     {

@@ -98,7 +98,7 @@ internal sealed partial record HostCondition(List<string> Names, List<ConfigLine
     public static bool IsOnHost(string[] test) => test is [var fetch, ..] && (
         fetch.Contains("host", StringComparison.OrdinalIgnoreCase) || fetch.Contains("_sni", StringComparison.Ordinal));
 
-    private static string Bare(string name) => name.Split(':')[0].ToLowerInvariant();
+    private static string Bare(string name) => name.Split(':')[0].TrimEnd('.').ToLowerInvariant();
 
     private static string[] Anonymous(Queue<string> words)
     {

@@ -16,6 +16,10 @@ internal sealed class RouteOrder(ConfigDraft draft, ConfigSection frontend)
         || (line.Keyword is "http-request" or "tcp-request" && line.Words.Take(3).Any(static action => action
             is "deny" or "reject" or "tarpit" or "silent-drop" or "auth" or "forward-auth" or "return" or "redirect"));
 
+    /// <summary>Whether the rule says that the request's host name is none of this site's.</summary>
+    public static bool ChecksName(ConfigLine line) =>
+        line.Words.ToArray() is ["http-request", "deny", "deny_status" or "status", "421", ..];
+
     public static bool NamesChallenges(string word) => word.Contains("acme-challenge", StringComparison.Ordinal);
 
     /// <summary>A login ends only the requests of strangers.</summary>
@@ -85,7 +89,8 @@ internal sealed class RouteOrder(ConfigDraft draft, ConfigSection frontend)
         Condition(route).Tests.Exists(static test => test.MustHold && test.Words.Any(NamesChallenges));
 
     private bool IsGuarded(ConfigLine route) => draft.Sections.Exists(section =>
-        section is { Kind: "backend" or "listen" } && section.Name == route.Word(1) && section.Lines.Exists(TurnsAway));
+        section is { Kind: "backend" or "listen" } && section.Name == route.Word(1)
+        && section.Lines.Exists(static line => TurnsAway(line) && !ChecksName(line)));
 
     /// <summary>A guard lets a path pass because of where its route leads, so it must not reach the site.</summary>
     private bool IsExempt(ConfigLine route)

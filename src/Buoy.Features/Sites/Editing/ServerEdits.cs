@@ -52,6 +52,9 @@ internal sealed class ServerEdits
         return name;
     }
 
+    public void RequireNoWayAround(IPEndPoint address) =>
+        new ServerGuards(_draft).RequireNoWayAround(address, _backend);
+
     public void Remove(string name)
     {
         var line = LineOf(Find(name));

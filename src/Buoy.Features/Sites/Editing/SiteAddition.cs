@@ -18,6 +18,9 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
     private readonly SiteLines _lines = new(site.Names);
     private readonly List<Entrance> _entrances = Entrance.Of(draft);
 
+    /// <summary>Whether the site may have servers that a login or a denial guards for another site.</summary>
+    public bool IsForced { get; init; }
+
     public string CertificateFile => _lines.CertificateFile(draft.Files[0].Path);
 
     /// <summary>Changes nothing if the files have this site already.</summary>
@@ -196,6 +199,15 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
         }
 
         InsertRules(section, new RouteOrder(draft, section).Next(), _lines.Route);
+        RefuseGuardedServers(section);
+    }
+
+    private void RefuseGuardedServers(ConfigSection entrance)
+    {
+        if (!IsForced)
+        {
+            new ServerGuards(draft).RequireNoWayAround(site.Servers, entrance);
+        }
     }
 
     private static void RefuseHostRules(ConfigSection section)
@@ -262,8 +274,11 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
                 $"port 443 needs a frontend, and {(special ?? section.Header).Place} may belong there too");
         }
 
+        RefuseGuardedServers(section);
+        bool hasCiphers = draft.Remaining.Any(static line => line.Keyword == WebSite.CiphersKeyword);
+        string options = hasCiphers ? WebSite.TlsOptions : $"{WebSite.TlsOptions} ciphers {WebSite.Ciphers}";
         string Listener(ConfigLine bind) => string.Join(' ',
-            ["  bind", $"{bind.Word(1)[..^Port.Length]}:{HttpsPort}", .. bind.Words.Skip(2), WebSite.TlsOptions]);
+            ["  bind", $"{bind.Word(1)[..^Port.Length]}:{HttpsPort}", .. bind.Words.Skip(2), options]);
         string[] header = [HeaderLike(section, $"frontend {Name}") + ConfigDraft.SharedMark];
         var inherited = section.Lines.Where(static line => line.Words.ToArray() is ["mode" or "log" or "timeout", ..]
             or ["option", "httplog"]).Where(static line => line.Word(1) is not ("server" or "connect" or "check"));
@@ -281,7 +296,7 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
     /// <summary>The backend gets the frontend's defaults, and what a site needs beyond them.</summary>
     private void AddBackend(ConfigSection frontendSection)
     {
-        var defaults = DefaultsOf(frontendSection).SelectMany(static section => section.Lines).ToList();
+        var defaults = draft.DefaultsOf(frontendSection).SelectMany(static section => section.Lines).ToList();
         bool Inherits(string setting) =>
             defaults.Exists(line => line.Words.Take(2).SequenceEqual(setting.Split(' ')[..2]));
         var settings = WebSite.BackendDefaults.Where(setting => !Inherits(setting)).ToList();
@@ -291,14 +306,6 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
             HeaderLike(frontendSection, $"backend {_lines.Backend}"), .. settings.Select(static line => $"  {line}"),
             .. BackendLines(),
         ], frontendSection);
-    }
-
-    private IEnumerable<ConfigSection> DefaultsOf(ConfigSection section)
-    {
-        var earlier = draft.Sections.TakeWhile(s => s != section).Where(static s => s.Kind == "defaults");
-        var own = section is { From: null, Kind: "defaults" } ? null
-            : earlier.LastOrDefault(defaults => section.From is null || defaults.Name == section.From);
-        return own is null ? [] : [own, .. DefaultsOf(own)];
     }
 
     private static ConfigSection LastWithDefaultsOf(ConfigSection section) => section.Header.File.Sections
