@@ -62,6 +62,14 @@ deb() { # deb PACKAGE PART
   [ "$2" = cluster ] || cp -r "$here/debian/etc" "$stage/"
   (cd "$stage" && find etc -type f -exec cp --parents -t usr/share/buoy {} \; -delete)
   for script in preinst postinst prerm postrm; do install -m 755 "$here/debian/$script" "$stage/DEBIAN/"; done
+  # debconf runs config only for a package with templates. This one asks no question.
+  install -m 755 "$here/debian/preinst" "$stage/DEBIAN/config"; : >"$stage/DEBIAN/templates"
+  if [ "$2" != balancer ]; then
+    sed "s/@PACKAGE@/$name/" "$here/debian/apt-guard" | install -m 755 /dev/stdin "$stage/usr/share/buoy/apt-guard"
+    install -m 644 "$here/debian/apt.conf" "$stage/usr/share/buoy/"
+    # A conffile would outlast the script, after a removal or a downgrade. A link goes with it.
+    mkdir -p "$stage/etc/apt/apt.conf.d"; ln -s /usr/share/buoy/apt.conf "$stage/etc/apt/apt.conf.d/10buoy"
+  fi
   sed -e "s/@VERSION@/$version/; s/@ARCH@/$arch/; s/@GLIBC@/${glibc:-2.34}/" \
     -e "s/@SIZE@/$(du -sk --apparent-size --exclude=DEBIAN "$stage" | cut -f1)/" "$here/debian/$name.control" >"$stage/DEBIAN/control"
   (cd "$stage" && find . -type f ! -path './DEBIAN/*' -printf '%P\0' | sort -z | xargs -0 md5sum) >"$stage/DEBIAN/md5sums"

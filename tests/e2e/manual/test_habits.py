@@ -66,7 +66,7 @@ def test_habits(site):
         (files / "cluster.crm").write_text(resources + "commit\nquit\n")
         assert min(ansible.play(both, files)) > 0
         assert ansible.play(both, files) == [0, 0]
-        on(both, "apt install haproxy; test -x /usr/bin/buoy")
+        on(both, "! apt install haproxy", "test -x /usr/bin/buoy")
         assert_all_get(site, "role")
 
         for node in both:

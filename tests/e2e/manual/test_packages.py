@@ -95,7 +95,7 @@ def test_packages(site, package, real, older):
     machine.serves(package)
 
     if real & REPLACES[package]:
-        machine.apt(f"install {names}", real)
+        machine.apt(f"install {names} {package}-", real)
         machine.has_the_users_files()
         on(m, f'test -z "$(dpkg --verify {names} | grep -v " c /etc")"',
            "test -z \"$(dpkg-divert --list '/etc/*')\"")

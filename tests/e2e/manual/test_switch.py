@@ -190,8 +190,8 @@ def test_switch_from_pacemaker(pair):
     with pair.measured("back"):
         on(first, "crm configure property maintenance-mode=true", "cibadmin --query >cib.xml")
         active, passive = pair.roles()
-        on(passive, "apt install haproxy", "systemctl disable --now haproxy")
-        on(active, "apt install haproxy", "systemctl start haproxy", "systemctl disable haproxy")
+        on(passive, "apt install haproxy buoy-", "systemctl disable --now haproxy")
+        on(active, "apt install haproxy buoy-", "systemctl start haproxy", "systemctl disable haproxy")
         on(pair.both, "apt install corosync pacemaker crmsh", "systemctl enable --now corosync pacemaker")
         wait(first, BOTH_ONLINE, 180)
         on(first, "cibadmin --replace --scope configuration --xml-file cib.xml", IDLE,
@@ -221,10 +221,10 @@ def test_switch_from_keepalived(pair):
     on(pair.both, "systemctl reload haproxy")
     with pair.measured("back"):
         active, passive = pair.roles()
-        on(passive, "apt install haproxy", "systemctl enable --now haproxy")
+        on(passive, "apt install haproxy buoy-", "systemctl enable --now haproxy")
         on(active, "systemctl stop buoy")
         on(passive, "systemctl enable --now keepalived")
-        on(active, "apt install haproxy", "systemctl enable --now haproxy keepalived")
+        on(active, "apt install haproxy buoy-", "systemctl enable --now haproxy keepalived")
         pair.roles(pair.both[0])
     pair.keepalived_fails_over()
 
@@ -251,7 +251,8 @@ def test_switch_with_debians_files(site):
         on(node, "systemctl reload haproxy", "systemctl is-active haproxy corosync pacemaker")
         wait(node, "! ls -l /proc/*/exe | grep 'haproxy (deleted)'", 30)
 
-    on(node, f"{maintenance}=true", IDLE, "cibadmin --query >cib.xml", "apt install haproxy corosync pacemaker crmsh",
+    on(node, f"{maintenance}=true", IDLE, "cibadmin --query >cib.xml",
+       "apt install haproxy corosync pacemaker crmsh buoy-",
        "test ! -e /usr/bin/buoy", "! dpkg-divert --list '/etc/*' | grep .", "systemctl enable --now corosync pacemaker")
     wait(node, "crm_mon -1 | grep Online:", 120)
     on(node, "cibadmin --replace --scope configuration --xml-file cib.xml", f"{maintenance}=false")

@@ -123,10 +123,8 @@ def test_disk_returns_to_before_the_join(scene):
 @slip
 def test_haproxy_is_installed(scene):
     active, _ = setups.booted(scene)
-    active.shell("apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-confold haproxy", 180)
-    # That has removed Buoy, so the machine has no status any more.
-    scene.nodes.remove(active)
-    scene.bystanders.append(active)
+    install = "apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-confold haproxy"
+    assert "a node of a cluster" in active.shell(f"! {install} 2>&1", 180)
 
 
 @slip

@@ -44,9 +44,9 @@ def with_jobs() -> Path:
 
 
 def with_rivals() -> Path:
-    """apt can install the programs that Buoy replaces, and pcs."""
+    """apt can install the programs that Buoy replaces, and pcs. Debian's installer adds apt-utils too."""
     return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs",
-                     "fence-agents psmisc python3-apt", "systemctl mask pcsd pcsd-ruby")
+                     "apt-utils fence-agents psmisc python3-apt", "systemctl mask pcsd pcsd-ruby")
 
 
 def for_a_year(suite: str) -> Path:

@@ -1,12 +1,3 @@
-- name: Keep apt from replacing Buoy
-  ansible.builtin.copy:
-    dest: /etc/apt/preferences.d/buoy
-    content: |
-      Package: haproxy corosync pacemaker pacemaker-cli-utils crmsh
-      Pin: version *
-      Pin-Priority: -1
-    mode: "0644"
-
 - name: Copy the package
   ansible.builtin.copy:
     src: "{{ buoy_package }}"
