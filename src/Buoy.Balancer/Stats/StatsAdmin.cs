@@ -12,6 +12,18 @@ namespace Buoy.Balancer.Stats;
 /// </summary>
 internal static class StatsAdmin
 {
+    /// <summary>
+    /// The field that marks a form as the page's own. It is refused where <c>buoy server</c> refuses. A form without it
+    /// is a script's, and is carried out as HAProxy does.
+    /// </summary>
+    public const string PageField = "page";
+
+    /// <summary>The field that does what <c>--force</c> does for <c>buoy server</c>.</summary>
+    public const string ForceField = "force";
+
+    /// <summary>The result of a form that would leave its backend without a server.</summary>
+    public const string LastServer = "LAST";
+
     /// <summary>The actions and their titles, in the order of the form.</summary>
     public static IReadOnlyList<(string Action, string Title)> Actions { get; } =
     [
@@ -28,8 +40,10 @@ internal static class StatsAdmin
         null => null,
         "DONE" => ("up", "Action processed successfully."),
         "NONE" => ("half", "Nothing has changed."),
-        "PART" => ("half", "Only some servers were changed.<br>The others were not found. Reload the page, and try "
-            + "again."),
+        "PART" => ("half", "Only some servers were changed.<br>The others were not found, or the action does not apply "
+            + "to them."),
+        LastServer => ("down", "<b>Nothing was changed, because the backend would have no server for new clients.</b>"
+            + "<br>If you want that, select the servers again, and tick the box beside Apply."),
         "ERRP" =>
             ("down", "Nothing was changed, because the form names no known action, backend or server.<br>Reload the "
                 + "page, and try again."),
@@ -72,77 +86,86 @@ internal static class StatsAdmin
             request.Headers.FirstOrDefault(h => h.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
     }
 
-    /// <summary>Does what the form asks; returns DONE, NONE, PART, DENY or ERRP.</summary>
-    public static string Act(ControlPlane plane, ProxyConfig page, string form)
+    /// <summary>Does what the form asks; returns DONE, NONE, PART, DENY, ERRP or <see cref="LastServer"/>.</summary>
+    public static string Act(ControlPlane plane, ProxyConfig page, string body)
     {
-        var fields = form.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(f => f.Split('=', 2))
-            .Select(f => (Key: Decode(f[0]), Value: f.Length > 1 ? Decode(f[1]) : "")).ToList();
-        string? action = Last("action"), backend = Last("b");
-        var servers = fields.Where(f => f.Key == "s").Select(f => f.Value).ToList();
-        if (action is not null && Command(action, "") is null)
+        var form = new Form(body);
+        if (form.Action is not null && Command(form.Action, "") is null)
         {
             return "ERRP";
         }
 
-        var found = backend is null ? null : plane.FindProxyOrId(ProxySide.Backend, backend);
-        if (backend is not null && found is null)
+        var backend = form.Backend is null ? null : Find(plane, form.Backend, form.IsFromPage);
+        if (form.Backend is not null && backend is null)
         {
             return "ERRP";
         }
 
-        if (found is not null && !StatsService.Shows(page, found.Config))
+        if (backend is not null && !StatsService.Shows(page, backend.Config))
         {
             return "DENY";
         }
 
-        if (action is null || found is null || servers.Count == 0)
+        if (form.Action is null || backend is null || form.Servers.Count == 0)
         {
             return "NONE";
         }
 
-        int known = 0, done = 0;
-        foreach (string name in servers)
-        {
-            if (found.Servers.Find(s => s.Config.Name == name) is { } server)
-            {
-                known++;
-                if (AppliesTo(action, server))
-                {
-                    plane.Cli.Run(Command(action, server.FullName)!);
-                    done++;
-                }
-            }
-        }
+        return Act(plane, form, form.Action, backend);
+    }
 
-        plane.Flush();
-        if (known < servers.Count)
-        {
-            if (done > 0)
-            {
-                return "PART";
-            }
+    /// <summary>The page names its backend, because a reload gives the numbers to others.</summary>
+    private static ProxyRuntime? Find(ControlPlane plane, string name, bool isFromPage) =>
+        isFromPage ? plane.FindProxy(ProxySide.Backend, name) : plane.FindProxyOrId(ProxySide.Backend, name);
 
+    private static string Act(ControlPlane plane, Form form, string action, ProxyRuntime backend)
+    {
+        var known = form.Servers.Select(name => backend.Servers.Find(s => s.Config.Name == name))
+            .OfType<ServerRuntime>().ToList();
+        bool hasUnknown = known.Count < form.Servers.Count;
+        if (form.IsFromPage && hasUnknown)
+        {
             return "ERRP";
         }
 
-        if (done > 0)
+        var affected = known.FindAll(server => AppliesTo(action, server));
+        if (form is { IsFromPage: true, IsForced: false } && TakesOut(action) && AreLast(affected, backend))
         {
-            return "DONE";
+            return LastServer;
         }
 
-        return "NONE";
+        int done = affected.Count(server => !plane.Cli.Run(Command(action, server.FullName)!).IsError);
+        plane.Flush();
+        if (done == 0)
+        {
+            return hasUnknown ? "ERRP" : "NONE";
+        }
 
-        string? Last(string key) => fields.FindLast(f => f.Key == key).Value;
+        // HAProxy does not count a server to which the action does not apply, and scripts expect that.
+        int expected = form.IsFromPage ? known.Count : affected.Count;
+        return hasUnknown || done < expected ? "PART" : "DONE";
+    }
+
+    private static bool TakesOut(string action) =>
+        action is "drain" or "maint" or "disable" or "hnolb" or "hdown" or "adown";
+
+    /// <summary>Whether these servers and their trackers are the last that take the backend's new clients.</summary>
+    private static bool AreLast(List<ServerRuntime> servers, ProxyRuntime backend)
+    {
+        bool Goes(ServerRuntime server) => servers.Contains(server) || (server.Tracked is { } tracked && Goes(tracked));
+        var serving = backend.Servers.FindAll(static server => server.Counts);
+        return serving.Count > 0 && serving.TrueForAll(Goes);
     }
 
     /// <summary>
-    /// Returns whether the action applies to the server: it has health checks or agent checks, or is not yet in the
-    /// requested state.
+    /// Returns whether the action applies to the server: it has health checks or agent checks, tracks no other server,
+    /// or is not yet in the requested state.
     /// </summary>
     private static bool AppliesTo(string action, ServerRuntime server) => action switch
     {
         "enable" or "disable" => server.Health.InMaintenance == (action == "enable"),
         "dhlth" or "ehlth" => server.Config.Check,
+        "hrunn" or "hnolb" or "hdown" => server.Tracked is null,
         "dagent" or "eagent" or "arunn" or "adown" => server.Agent is not null,
         _ => true,
     };
@@ -166,5 +189,29 @@ internal static class StatsAdmin
         _ => null,
     };
 
-    private static string Decode(string text) => ByteText.FromSystem(WebUtility.UrlDecode(text));
+    private sealed class Form
+    {
+        public Form(string body)
+        {
+            var fields = body.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(static f => f.Split('=', 2))
+                .ToLookup(static f => Decode(f[0]), static f => f.Length > 1 ? Decode(f[1]) : "");
+            Action = fields["action"].LastOrDefault();
+            Backend = fields["b"].LastOrDefault();
+            Servers = [.. fields["s"]];
+            IsFromPage = fields.Contains(PageField);
+            IsForced = fields.Contains(ForceField);
+        }
+
+        public string? Action { get; }
+
+        public string? Backend { get; }
+
+        public List<string> Servers { get; }
+
+        public bool IsFromPage { get; }
+
+        public bool IsForced { get; }
+
+        private static string Decode(string text) => ByteText.FromSystem(WebUtility.UrlDecode(text));
+    }
 }

@@ -75,14 +75,18 @@ internal static class StatsPage
 
     /// <summary>
     /// Fetches the cluster panel. The previous panel is shown meanwhile, so that the tables do not jump, and it turns
-    /// grey if the new one is late.
+    /// grey if the new one is late. The request is for the page's own address, because the rules may send any other to
+    /// an application, with the page's password. Only a response with the panel's header gets into the page.
     /// </summary>
-    private const string Cluster = """
-        <div id="buoy-cluster"></div><script>{const c=document.getElementById("buoy-cluster"),l=location;
-        c.innerHTML=sessionStorage.getItem(c.id);const late=setTimeout(()=>c.className="old",300);
-        fetch(l.origin+l.pathname+l.search+";cluster").then(r=>r.ok?r.text():Promise.reject())
-        .catch(()=>"<b>The cluster's state is unknown: its daemon does not answer on this node.</b>")
-        .then(h=>{clearTimeout(late);c.className="";sessionStorage.setItem(c.id,c.innerHTML=h)})}</script>
+    private const string Cluster = $$$"""
+        <div id="buoy-cluster"></div><script>{const c=document.getElementById("buoy-cluster"),l=location,
+        k="{{{StatsService.PanelHeader}}}",unknown=why=>`<b>The cluster's state is unknown: ${why}.</b>`;
+        c.innerHTML=sessionStorage.getItem(k);const late=setTimeout(()=>c.className="old",300);
+        fetch(l.origin+l.pathname+l.search,{headers:{accept:"{{{StatsService.PanelType}}}"},cache:"no-store",
+        redirect:"manual"}).then(r=>{if(!r.headers.has(k))return unknown("another program has responded");
+        return r.ok?r.text():unknown("its daemon does not answer on this node")})
+        .catch(()=>unknown("the request has failed"))
+        .then(h=>{clearTimeout(late);c.className="";sessionStorage.setItem(k,c.innerHTML=h)})}</script>
         """;
 
     /// <param name="tables">The rows of each proxy.</param>
@@ -91,7 +95,8 @@ internal static class StatsPage
         IEnumerable<IEnumerable<StatRow>> tables, bool admin)
     {
         Top(s, plane, stats, wanted);
-        foreach (var step in tables.SelectMany(rows => StatsTable.Write(s, rows, stats, admin)))
+        bool offersForce = wanted.Result == StatsAdmin.LastServer;
+        foreach (var step in tables.SelectMany(rows => StatsTable.Write(s, rows, stats, admin, offersForce)))
         {
             yield return step;
         }

@@ -15,6 +15,12 @@ namespace Buoy.Balancer.Stats;
 /// </summary>
 public sealed class StatsService : ILocalService
 {
+    /// <summary>What the page's script accepts when it asks for the cluster's panel.</summary>
+    internal const string PanelType = "text/x-buoy-panel";
+
+    /// <summary>The header by which that script tells the response from another program's.</summary>
+    internal const string PanelHeader = "buoy-panel";
+
     private static readonly string[] Formats = ["json-schema", "csv", "json", "typed"];
 
     private readonly ControlPlane _plane;
@@ -68,8 +74,7 @@ public sealed class StatsService : ILocalService
         }
 
         bool close = proxy.HttpConnection == HttpConnectionMode.Close || PageReply.Closes(request);
-        bool wantsPanel = request.Method == "GET" && request.Target.EndsWith(";cluster", StringComparison.Ordinal);
-        if (wantsPanel && PanelOf(_plane, stats) is { } panel)
+        if (WantsPanel(request) && PanelOf(_plane, stats) is { } panel)
         {
             panel.Ask(_loop, html => SendPanel(request, html, close, reply));
             return;
@@ -98,19 +103,23 @@ public sealed class StatsService : ILocalService
         new PageStream(request, Body(proxy, wanted, admin), _plane.Post, reply).Begin(type, refresh, close);
     }
 
-    /// <summary>
-    /// Answers <c>;cluster</c>. The page fetches the panel separately, so that its tables never wait for the daemon.
-    /// </summary>
+    private static bool WantsPanel(LocalRequest request) => request.Method == "GET"
+        && (request.Target.EndsWith(";cluster", StringComparison.Ordinal) || request.Headers.Any(
+            static h => h.Value == PanelType && h.Key.Equals("accept", StringComparison.OrdinalIgnoreCase)));
+
+    /// <summary>The page fetches the panel separately, so that its tables never wait for the daemon.</summary>
     private void SendPanel(LocalRequest request, string? html, bool close, Action<LocalReply> reply)
     {
+        const string Headers = $"{PanelHeader}: 1\r\nvary: accept\r\n";
         if (html is null)
         {
             const string Silent = "The cluster daemon does not answer.";
-            reply(new(PageReply.Error(request, "503 Service Unavailable", Silent), close));
+            reply(new(PageReply.Error(request, "503 Service Unavailable", Silent, Headers), close));
             return;
         }
 
-        new PageStream(request, Listing.Of(html), _plane.Post, reply).Begin("text/html; charset=utf-8", "", close);
+        new PageStream(request, Listing.Of(html), _plane.Post, reply)
+            .Begin("text/html; charset=utf-8", Headers, close);
     }
 
     /// <summary>Carries a form out, and returns the redirect to its result.</summary>

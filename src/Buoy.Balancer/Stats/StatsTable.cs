@@ -8,6 +8,9 @@ namespace Buoy.Balancer.Stats;
 /// <summary>One proxy's table on the statistics page.</summary>
 internal static class StatsTable
 {
+    private const string Force =
+        $" <label><input type=\"checkbox\" name=\"{StatsAdmin.ForceField}\"> also if no server is left</label>";
+
     private static readonly (string Group, (string Title, Column Field)[] Columns)[] Groups =
     [
         ("Queue", [("Cur", Column.Qcur), ("Max", Column.Qmax), ("Limit", Column.Qlimit)]),
@@ -39,8 +42,9 @@ internal static class StatsTable
         + "</select></label>";
 
     /// <param name="admin">The client may act on servers.</param>
+    /// <param name="offersForce">The last form was refused, because it would have left no server.</param>
     public static IEnumerable<ListingStep> Write(
-        StringBuilder s, IEnumerable<StatRow> rows, StatsConfig stats, bool admin)
+        StringBuilder s, IEnumerable<StatRow> rows, StatsConfig stats, bool admin, bool offersForce)
     {
         bool form = admin && rows.Any(static r => r.Type == StatObject.Server);
         ProxyConfig? proxy = null;
@@ -58,7 +62,7 @@ internal static class StatsTable
 
         if (proxy is not null)
         {
-            End(s, proxy, form);
+            End(s, proxy, form, offersForce);
         }
     }
 
@@ -75,13 +79,14 @@ internal static class StatsTable
         s.Append(form ? "<form method=\"post\">" : "").Append(Head);
     }
 
-    private static void End(StringBuilder s, ProxyConfig p, bool form)
+    private static void End(StringBuilder s, ProxyConfig p, bool form, bool offersForce)
     {
         s.Append("</table></div>\n");
         if (form)
         {
-            s.Append(Actions).Append("<input type=\"hidden\" name=\"b\" value=\"#").Append(p.Id);
-            s.Append("\">&nbsp;<input type=\"submit\" value=\"Apply\"></form>\n");
+            s.Append(Actions).Append($"<input type=\"hidden\" name=\"b\" value=\"{EscapeHtml(p.Name)}\">");
+            s.Append($"<input type=\"hidden\" name=\"{StatsAdmin.PageField}\" value=\"1\">");
+            s.Append(offersForce ? Force : "").Append("&nbsp;<input type=\"submit\" value=\"Apply\"></form>\n");
         }
     }
 

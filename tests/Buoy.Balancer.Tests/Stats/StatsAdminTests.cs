@@ -21,6 +21,7 @@ public sealed partial class StatsAdminTests
         "s=s2&action=maint&b=%235",
         "s=s2&action=maint&b=%2399", "s=s1&action=dhlth&b=bb", "s=s1&action=ehlth&b=bb", "s=s1&action=hnolb&b=bb",
         "s=s1&action=hrunn&b=bb", "s=s2&action=shutdown&b=bb", "s=s1&action=dagent&b=bb", "s=s1&action=disable&b=b2",
+        "s=s2&action=hdown&b=b2",
     ];
 
     [Fact]
@@ -54,6 +55,7 @@ public sealed partial class StatsAdminTests
              server s2 127.0.0.1:{web.Port}
             backend b2
              server s1 127.0.0.1:{web.Port}
+             server s2 127.0.0.1:{web.Port} track bb/s1
 
             """;
         using var original = new HaproxyRig(scratch, scratch["h.sock"], text);
@@ -134,13 +136,12 @@ public sealed partial class StatsAdminTests
         return Tag().Replace(line[line.IndexOf("[X]", StringComparison.Ordinal)..], "").Trim();
     }
 
-    /// <summary>The boxes, options and hidden fields that a browser would send.</summary>
+    /// <summary>The boxes and options that a browser would send. <see cref="StatsFormTests"/> has the rest.</summary>
     private static string Inputs(string page) => string.Join('\n', Control().Matches(page).Select(m => m.Value));
 
     [GeneratedRegex("<[^>]*>")]
     private static partial Regex Tag();
 
-    [GeneratedRegex(
-        "<input class='[^>]*>|<select name=action>|<option value=[^>]*>|<input type=\"hidden\" name=\"b\"[^>]*>")]
+    [GeneratedRegex("<input class='[^>]*>|<select name=action>|<option value=[^>]*>")]
     private static partial Regex Control();
 }

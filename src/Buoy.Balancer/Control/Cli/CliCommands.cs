@@ -9,6 +9,9 @@ public readonly record struct CliReply(string Text, int? Severity = null)
     /// <summary>If this is set, it is the response, and <see cref="Text"/> is empty.</summary>
     internal Stats.Listing? Listing { get; private init; }
 
+    /// <summary>Whether the command was refused. Severities are those of syslog.</summary>
+    internal bool IsError => Severity <= 3;
+
     /// <summary>The empty response of a successful command.</summary>
     public static CliReply Done { get; } = new("");
 
