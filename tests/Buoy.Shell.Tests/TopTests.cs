@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+using System.Text;
 using Buoy.Cib;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Top;
@@ -85,6 +87,51 @@ public sealed class TopTests
     {
         var row = Assert.Single(StatCsv.Rows("# pxname,svname,last_chk,addr,\nweb,one,\"a, \"\"b\"\"\",[::1]:80,\n"));
         Assert.Equal(("a, \"b\"", "[::1]:80"), (row.CheckText, row.Address));
+    }
+
+    [Fact]
+    public void SetState_ThatTheShownBalancerRefuses_GoesToNoOther()
+    {
+        string directory = Directory.CreateTempSubdirectory("buoy-top-").FullName;
+        using var shown = Balancer("shown", "Permission denied\n");
+        using var other = Balancer("other", "\n");
+        var cib = CibDocument.Parse(
+            $"<cib><configuration><resources>{Resource("shown")}{Resource("other")}</resources></configuration></cib>");
+        string? problem = BalancerState.SetState(cib, new ServerRow("web", "one", "UP", 3, "L4OK"), "maint");
+        Directory.Delete(directory, recursive: true);
+        Assert.NotNull(problem);
+
+        string Resource(string name) => $"""
+            <primitive id="{name}" class="ocf" provider="heartbeat" type="haproxy"><instance_attributes id="{name}-a">
+            <nvpair id="{name}-f" name="conffile" value="{directory}/{name}.cfg"/></instance_attributes></primitive>
+            """;
+
+        Socket Balancer(string name, string reply)
+        {
+            File.WriteAllText($"{directory}/{name}.cfg", $"global\n stats socket {directory}/{name}.sock\n");
+            var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            listener.Bind(new UnixDomainSocketEndPoint($"{directory}/{name}.sock"));
+            listener.Listen();
+            new Thread(() => Respond(listener, reply)) { IsBackground = true }.Start();
+            return listener;
+        }
+
+        static void Respond(Socket listener, string reply)
+        {
+            try
+            {
+                while (true)
+                {
+                    using var client = listener.Accept();
+                    _ = client.Receive(new byte[1024]);
+                    client.Send(Encoding.ASCII.GetBytes(reply));
+                }
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                // The test is over.
+            }
+        }
     }
 
     [Fact]

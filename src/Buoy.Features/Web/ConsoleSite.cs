@@ -31,7 +31,17 @@ internal sealed class ConsoleSite(string? password, bool actions)
     private SiteFacts? _site;
     private long _freshUntil, _siteFreshUntil;
 
-    public WebReply Respond(WebRequest request) => Refusal(request) ?? request switch
+    /// <summary>
+    /// Each response has a header by which the page knows it. Behind a frontend, a changed rule can send the page's
+    /// requests to another program.
+    /// </summary>
+    public WebReply Respond(WebRequest request)
+    {
+        var reply = Refusal(request) ?? Route(request);
+        return reply with { Headers = reply.Headers + "Buoy-Console: 1\r\n" };
+    }
+
+    private WebReply Route(WebRequest request) => request switch
     {
         { Method: "POST" } => Act(request),
         { Method: not ("GET" or "HEAD") } => new("405 Method Not Allowed", "expected GET\n"),

@@ -48,12 +48,15 @@ public static class BalancerState
     }
 
     /// <summary>
-    /// Sets a server's state: ready, drain or maint. Returns null on success, or else the error message.
+    /// Sets a server's state: ready, drain or maint. Returns null on success, or else the error message. It acts only
+    /// on the balancer whose rows <see cref="Ask"/> returns, because another one may have a server of the same name.
     /// </summary>
     public static string? SetState(CibDocument cib, ServerRow server, string state)
     {
         string problem = "the balancer does not respond";
-        foreach (string socket in Sockets(cib))
+        static bool Responds(string socket) => Call(socket, "show info") is not null;
+        string[]? shown = Balancers(cib).FirstOrDefault(static sockets => sockets.Any(Responds));
+        foreach (string socket in shown ?? [])
         {
             problem = Call(socket, $"set server {server.Proxy}/{server.Name} state {state}")?.Trim() ?? problem;
             if (problem.Length == 0)
@@ -65,19 +68,19 @@ public static class BalancerState
         return problem;
     }
 
-    private static IEnumerable<string> Sockets(CibDocument cib)
+    private static IEnumerable<string> Sockets(CibDocument cib) => Balancers(cib).SelectMany(static each => each);
+
+    /// <summary>Returns the sockets of each balancer.</summary>
+    private static IEnumerable<string[]> Balancers(CibDocument cib)
     {
         foreach (XElement p in (cib.Section("resources")?.Descendants("primitive") ?? [])
             .Where(p => p.TypeAttribute == "haproxy"))
         {
             string file = ResourceQueries.Effective(cib, p, "param", "conffile") ?? Catalog.BuiltInAgents.BalancerFile;
-            if (SocketOf(file) is { } socket)
-            {
-                yield return socket;
-            }
 
             // The daemon also gives each of its balancers a socket, which only root can use.
-            yield return Path.Combine(Control.ControlPaths.RunDirectory, $"balancer-{p.Id}.sock");
+            string own = Path.Combine(Control.ControlPaths.RunDirectory, $"balancer-{p.Id}.sock");
+            yield return SocketOf(file) is { } socket ? [socket, own] : [own];
         }
     }
 

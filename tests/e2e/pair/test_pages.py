@@ -7,6 +7,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from lab.browser import Chromium
 from lab.pair import HEAD, HERE, VIP, get, until
 from lab.system import REPOSITORY
 
@@ -108,3 +109,51 @@ def test_console(start):
     screenshot(url, f"{SHOTS}/console-narrow-dark.png", "500,1900", "--force-dark-mode", tunnel)
     press(pair.active, "server/ready/app/app2")
     until("it is ready on both", lambda: "MAINT" not in pair.passive.ask("show stat"))
+
+
+def test_pages_beside_an_application(start):
+    """The application responds to any path, and to the pages' own after a request for /move."""
+    pair = start({"haproxy.cfg": HEAD + f"""frontend web
+  bind :8080
+  bind :8081
+  http-request set-var(proc.moved) int(1) if {{ path /move }}
+  http-request unset-var(proc.moved) if {{ path /back }}
+  use_backend application if {{ var(proc.moved) -m int 1 }}
+  use_backend console if {{ dst_port 8081 }}
+  use_backend page if {{ path /stats }}
+  default_backend application
+backend application
+  http-request return status 200 content-type text/html string "<p>Welcome to the shop</p>"
+backend page
+  stats uri /stats
+  stats admin if TRUE
+backend shop
+  server web1 {HERE}:7001
+backend console
+  http-request set-header host localhost
+  server local 127.0.0.1:9665
+"""})
+    pair.active.background("buoy", "console")
+    browser = Chromium(pair.passive)
+
+    def shown(selector):
+        return until(selector, lambda: browser.evaluate(f"document.querySelector('{selector}')?.innerText"))
+
+    browser.load("Page.navigate", url=f"http://{VIP}:8080/stats")
+    assert pair.active.name in shown("#buoy-cluster")
+    browser.evaluate("const form = document.forms[0].elements; form.s.checked = true; form.action.value = 'drain'")
+    browser.load("Runtime.evaluate", expression="document.forms[0].submit()")
+    assert browser.evaluate("location.pathname") == "/stats;st=LAST"
+
+    browser.load("Page.navigate", url=f"http://{VIP}:8080/stats")
+    shown("#buoy-cluster")
+    get(8080, "/move")
+    browser.evaluate("sessionStorage.clear(); eval(document.scripts[0].text)")
+    assert "another program has responded" in shown("#buoy-cluster")
+
+    get(8080, "/back")
+    until("the console responds", lambda: "verdict" in get(8081)[1])
+    browser.load("Page.navigate", url=f"http://{VIP}:8081/")
+    get(8080, "/move")
+    assert "out of date" in shown("#stale:not([hidden])")
+    assert "Welcome" not in shown("body")

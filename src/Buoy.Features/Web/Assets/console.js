@@ -6,6 +6,13 @@ let copiedTimer;
 // fetch refuses a relative address where the page's own has a password in it.
 const address = path => new URL(path, location.origin + location.pathname);
 
+// Behind a frontend, another program may respond, such as a login page. Its text is neither a state nor a result.
+async function request(path, options) {
+  const reply = await fetch(address(path), options);
+  if (!reply.headers.has("Buoy-Console")) throw new Error("another program has responded");
+  return reply;
+}
+
 // Changes only what differs, so the reader keeps focus, selection, and the entries that are open.
 function patch(shown, wanted) {
   const children = [...wanted.childNodes];
@@ -32,7 +39,7 @@ function patch(shown, wanted) {
 async function refresh() {
   let trouble = "The console does not answer, so this page is out of date. Try the other node's.";
   try {
-    const reply = await fetch(address("state"), { signal: AbortSignal.timeout(6000) });
+    const reply = await request("state", { signal: AbortSignal.timeout(6000) });
     if (reply.status === 401) trouble = "The password has changed, so this page is out of date. Load it again.";
     if (!reply.ok) throw new Error(reply.statusText);
     const next = document.createElement("template");
@@ -72,7 +79,7 @@ main.addEventListener("click", async ({ target }) => {
   const { action, ask } = target.dataset;
   if (!action || !confirm(ask)) return;
   try {
-    const reply = await fetch(address(action), { method: "POST", headers: { "X-Requested-With": "console" } });
+    const reply = await request(action, { method: "POST", headers: { "X-Requested-With": "console" } });
     const said = await reply.text();
     if (said) alert(said);
   } catch {

@@ -88,7 +88,7 @@
     const asked = range;
     section().querySelectorAll("[data-range]").forEach(b => b.setAttribute("aria-pressed", b.dataset.range === range));
     try {
-      const reply = await fetch(address(`history/${range}`), { signal: AbortSignal.timeout(6000) });
+      const reply = await request(`history/${range}`, { signal: AbortSignal.timeout(6000) });
       if (!reply.ok) throw new Error(await reply.text());
       const data = await reply.json();
       if (asked !== range) return;
