@@ -100,6 +100,12 @@ public static class ControlCommand
     /// <summary>Reload corosync.conf on every node (corosync-cfgtool -R).</summary>
     public const string Reload = "reload";
 
+    /// <summary>Gives the ring a new key, as soon as all nodes can take it.</summary>
+    public const string RenewKey = "renew-key";
+
+    /// <summary>Responds with <see cref="bool.TrueString"/> while the ring waits for that key.</summary>
+    public const string IsKeyDue = "is-key-due";
+
     /// <summary>Argument <c>votes</c>: set expected votes at run time (corosync-quorumtool -e).</summary>
     public const string SetExpectedVotes = "set-expected-votes";
 

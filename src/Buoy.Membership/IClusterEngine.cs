@@ -82,6 +82,9 @@ public interface IClusterEngine : IDisposable
     /// <summary>True if only the senders' addresses keep other machines out of Buoy's ring.</summary>
     bool IsKeyless => false;
 
+    /// <summary>The ring's key, or null if another program manages it or the ring is not up yet.</summary>
+    IRingKey? Key => null;
+
     /// <summary>
     /// Starts the engine. The first view, which contains at least this node, is then delivered to
     /// <paramref name="sink"/>.

@@ -155,6 +155,7 @@ internal sealed class EngineLab : IDisposable
             Loses = (link, _) => Cut.Contains((link, null)) || Cut.Contains((link, id)),
             Fatal = why => Fatal.Add((id, why)),
             AuthkeyPath = keyPath ?? KeyPath,
+            NextKeyPath = NextKeyPath(id),
             StateDirectory = Path.Combine(_folder, $"state{id}"),
             SpareAddress = HasSpare ? UdpAddress.Parse(Address((int)id, SpareNetwork)) : null,
             LocalName = $"n{id}",
@@ -166,6 +167,8 @@ internal sealed class EngineLab : IDisposable
         node.Engine.Start(node);
         return node;
     }
+
+    public string NextKeyPath(uint id) => Path.Combine(_folder, $"state{id}", "authkey.next");
 
     public string SpareFile(uint id) => Path.Combine(_folder, $"state{id}", "spare_link");
 

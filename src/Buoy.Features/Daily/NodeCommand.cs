@@ -2,6 +2,7 @@ using System.CommandLine;
 using Buoy.Control;
 using Buoy.Features.Invocation;
 using Buoy.Features.Relay;
+using Buoy.Features.Removal;
 using Buoy.Service;
 using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
@@ -16,7 +17,7 @@ internal sealed record ListedNode(string Name, string State, IReadOnlyList<strin
 /// <summary><c>buoy node</c>: takes a node out of service, brings it back, or removes it.</summary>
 internal static class NodeCommand
 {
-    private const int RecoveryMs = 15_000, ReloadSeconds = 5;
+    private const int RecoveryMs = 15_000, KeyMs = 10_000, ReloadSeconds = 5;
 
     public static Command Create()
     {
@@ -31,7 +32,8 @@ internal static class NodeCommand
                 "also if no other node can serve", Standby),
             ForNode("online", "Ends a standby, and waits until the node is ready.", null,
                 static (task, name, _) => Online(task, name)),
-            ForNode("remove", "Moves everything off another node, stops and disables its daemon, and removes its vote.",
+            ForNode("remove", "Moves everything off another node, stops and disables its daemon, deletes its copies of "
+                + "the cluster's keys, removes its vote, and gives the ring a new key.",
                 "also if nobody serves afterwards; for a lost node, this confirms that it is off", Remove),
         };
     }
@@ -232,11 +234,12 @@ internal static class NodeCommand
         var others = ring.Members.Where(m => m is { Present: true, Local: false } && m.Name != name);
         Await(PendingVote, ReloadSeconds);
         Console.WriteLine($"{name} is removed");
+        ReportRingKey(task);
         if (member is not { Present: true })
         {
-            Console.Error.WriteLine($"WARNING: {name} does not know that. If it boots with the cluster's files, it can "
-                + "claim the floating IP and serve outdated ones. Before it reaches the network, run there: "
-                + "systemctl disable --now buoy");
+            Console.Error.WriteLine($"WARNING: {name} does not know that, and still has the private keys of the "
+                + "certificates. If it boots with the cluster's files, it can claim the floating IP and serve outdated "
+                + "ones. Before it reaches the network, run there: systemctl disable --now buoy");
         }
 
         task.Finish(settles: ring.Members.Count(m => m.Present && m.Name != name) > 1);
@@ -254,6 +257,40 @@ internal static class NodeCommand
         }
     }
 
+    /// <summary>Waits a moment for the key that <c>crm cluster remove</c> has requested.</summary>
+    private static void ReportRingKey(DailyTask task)
+    {
+        bool IsDue() => task.Daemon.Call(ControlCommand.IsKeyDue) == bool.TrueString;
+        bool areAllOnline = task.ReadOverview().View.Nodes.All(static n => n.Online);
+        long until = Environment.TickCount64 + (areAllOnline ? KeyMs : 0);
+        Await(() => IsDue() && Environment.TickCount64 < until ? "the ring's new key" : null);
+        if (IsDue())
+        {
+            Console.Error.WriteLine("WARNING: the ring still has its old key. It changes by itself once all nodes are "
+                + "online and upgraded; if they are, their logs say what is missing");
+        }
+    }
+
+    private static void DeleteKeys(DailyTask task, MemberReport member)
+    {
+        string request = RemovalHost.ForgetKeys + string.Join(',', PrivateKeys.Stored(ThisProgram.StateDirectory));
+        try
+        {
+            string report = NodeRequests.Ask(task.Daemon, member, request);
+            foreach (string line in report.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            {
+                Console.WriteLine($"{member.Name}: {line}");
+            }
+        }
+        catch (Cib.CibException e)
+        {
+            // The node is disabled already, and its removal must not stop halfway.
+            Console.Error.WriteLine($"WARNING: {member.Name} may still have the cluster's private keys, in "
+                + $"/etc/haproxy and {ThisProgram.StateDirectory}. It runs an earlier release, or has failed to delete "
+                + $"them ({e.Message})");
+        }
+    }
+
     private static void Stop(DailyTask task, MemberReport member, MembershipReport ring, bool force)
     {
         if (!force && !ring.IsQuorateWithout(member.Name))
@@ -265,6 +302,7 @@ internal static class NodeCommand
         Vacate(task, member.Name, force);
         Console.WriteLine($"stopping the daemon of {member.Name}");
         Console.Write(NodeRequests.Ask(task.Daemon, member, NodeRequests.Disable));
+        DeleteKeys(task, member);
         NodeRequests.Stop(task.Daemon, member);
         string pending = $"{member.Name} to leave. If it stays, run there: systemctl stop buoy";
         Await(() => Find(task.ReadOverview(), member.Name).Online ? pending : null);

@@ -13,7 +13,7 @@ internal sealed class RingKey(string stateDirectory)
     private const int KeyBytes = 256, MinSecretBytes = 32;
 
     private readonly string _current = Path.Combine(stateDirectory, "authkey"),
-        _next = Path.Combine(stateDirectory, "authkey.next");
+        _next = Path.Combine(stateDirectory, NodeFiles.NextKey);
 
     public byte[] Current => File.ReadAllBytes(_current);
 

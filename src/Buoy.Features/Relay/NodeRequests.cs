@@ -61,14 +61,14 @@ internal static class NodeRequests
     {
         if (!BootUnits.RunsAsDaemon)
         {
-            return "systemd does not run its daemon, so keep that from starting again, and delete its authkey\n";
+            return "systemd does not run its daemon, so keep that from starting again\n";
         }
 
         Systemctl("disable");
         if (File.Exists(NodeFiles.Key))
         {
             // With its key the machine would count as a member: it could start and serve alone, and not join again.
-            File.Move(NodeFiles.Key, $"{NodeFiles.Key}.removed", overwrite: true);
+            File.Move(NodeFiles.Key, Removal.RemovalHost.Marker, overwrite: true);
         }
 
         return "";

@@ -33,7 +33,8 @@ internal static class FormerCluster
         try
         {
             // The number goes too, so that the migrations run on what a restore puts here.
-            string[] names = ["cib", "journal", "files", "stations", "alerts", StateMigrations.FileName];
+            string[] names =
+                ["cib", "journal", "files", "stations", "alerts", NodeFiles.NextKey, StateMigrations.FileName];
             foreach (string name in names)
             {
                 if (Path.Exists(Path.Combine(state, name)))

@@ -13,6 +13,9 @@ internal static class NodeFiles
         Balancer = Catalog.BuiltInAgents.BalancerFile, Environment = "/etc/default/buoy",
         BalancerVariables = UnitVariables.BalancerFile;
 
+    /// <summary>The file in the state directory that has the ring's next key.</summary>
+    public const string NextKey = "authkey.next";
+
     public const UnixFileMode Secret = UnixFileMode.UserRead,
         Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead,
         Public = Private | UnixFileMode.OtherRead;

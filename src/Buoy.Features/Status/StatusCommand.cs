@@ -214,7 +214,7 @@ internal static class StatusCommand
                 _ = CorosyncConfig.Load(Setup.NodeFiles.Corosync);
             }
 
-            bool isRemoved = !File.Exists(Setup.NodeFiles.Key) && File.Exists($"{Setup.NodeFiles.Key}.removed");
+            bool isRemoved = !File.Exists(Setup.NodeFiles.Key) && File.Exists(Removal.RemovalHost.Marker);
             if (!isRemoved)
             {
                 return null;

@@ -6,6 +6,12 @@ namespace Buoy.Membership.Host;
 
 public static class Authkey
 {
+    private const string DefaultPath = "/etc/corosync/authkey";
+
+    /// <summary>Returns the key's file, or null if the ring has no key or corosync.conf holds it.</summary>
+    public static string? PathOf(CorosyncConfig config, string? given) =>
+        config.Crypto.Enabled && !IsInline(config, given) ? given ?? config.KeyFile ?? DefaultPath : null;
+
     /// <summary>
     /// Reads the key that a configuration requires. Throws <see cref="IOException"/>, also if the ring would admit
     /// any machine.
@@ -23,8 +29,8 @@ public static class Authkey
             return [];
         }
 
-        string path = given ?? config.KeyFile ?? "/etc/corosync/authkey";
-        bool inline = given is null && config is { Key: not null, KeyFile: null };
+        string path = given ?? config.KeyFile ?? DefaultPath;
+        bool inline = IsInline(config, given);
         byte[] key;
         try
         {
@@ -47,4 +53,7 @@ public static class Authkey
 
         return key;
     }
+
+    private static bool IsInline(CorosyncConfig config, string? given) =>
+        given is null && config is { Key: not null, KeyFile: null };
 }

@@ -26,4 +26,7 @@ internal enum EngineChannel : byte
 
     /// <summary>A member's address for the spare link.</summary>
     SpareAddress = 7,
+
+    /// <summary>A step of <see cref="Host.KeyRenewal"/>. Release 0.10.0 drops it, so a new key waits for it.</summary>
+    KeyRenewal = 8,
 }

@@ -76,10 +76,17 @@ internal sealed class KeyRotation(RingNode node, DatagramCrypto seal, TotemHost 
             return;
         }
 
+        _next = null;
+        SwitchTo(next);
+    }
+
+    /// <summary>Sends with a key that all members accept, and discards the present one a while later.</summary>
+    public void SwitchTo(DatagramKey next)
+    {
+        DiscardOldKey();
         var old = seal.Current;
         _old = old;
         seal.SendWith(next);
-        _next = null;
         totem.UpdateMtu();
         node.Inform("the new key is in use on all members");
 

@@ -12,7 +12,8 @@ namespace Buoy.Membership.Host;
 
 /// <summary>
 /// Buoy's ring as a cluster engine. It waits for the node's interface, then starts the parts and connects them:
-/// <see cref="TotemHost"/>, <see cref="QuorumHost"/>, <see cref="ViewHost"/> and <see cref="KeyRotation"/>.
+/// <see cref="TotemHost"/>, <see cref="QuorumHost"/>, <see cref="ViewHost"/>, <see cref="KeyRotation"/> and
+/// <see cref="KeyRenewal"/>.
 /// </summary>
 public sealed class RingEngine : IClusterEngine, ITotemSink
 {
@@ -99,6 +100,9 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
 
     /// <inheritdoc/>
     public bool IsKeyless => _parts?.Crypto.IsKeyless ?? !Config.Crypto.Enabled;
+
+    /// <inheritdoc/>
+    public IRingKey? Key => _parts?.Renewal;
 
     /// <inheritdoc/>
     public long BackedAt => _parts?.Quorum.Votes.BackedAt(_parts.Totem.Core.TogetherAt) ?? long.MaxValue;
@@ -244,6 +248,8 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
                 if (parts.Views.OnRecord(sender, message) is { } view)
                 {
                     parts.Keys.Announce();
+                    parts.Renewal?.CancelRound();
+                    parts.Renewal?.Propose();
                     SendSpareAddress();
                     _sink!.OnView(view);
                     parts.Quorum.Device?.OnQuorum(view.Quorate);
@@ -258,7 +264,9 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
                 parts.Quorum.Change(static q => q.CancelWaitForAll());
                 break;
             case EngineChannel.Reload when parts.IsSynced:
+                parts.Renewal?.CancelRound();
                 ReloadHere(sender);
+                parts.Renewal?.Propose();
                 break;
             case EngineChannel.QuorumRecord when parts.IsSynced:
                 if (SyncRecord.DecodeQuorum(message) is { } record && record.NodeId == sender)
@@ -280,6 +288,10 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
                 break;
             case EngineChannel.KeyReady when message.Length == 8:
                 parts.Keys.OnReady(sender, BitConverter.ToUInt64(message));
+                parts.Renewal?.Propose();
+                break;
+            case EngineChannel.KeyRenewal when parts.IsSynced:
+                parts.Renewal?.OnMessage(sender, message);
                 break;
             default:
                 _node.Count("drop.kind");
@@ -390,7 +402,10 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         var wire = new RingWire(_node, _transport, seal);
         var totem = new TotemHost(_node, wire, new RingSeqFile(_stateDirectory, _node.Id), _incarnation, this);
         var views = new ViewHost(_node, _transport, totem, quorum, LeaveFor);
-        _parts = new Parts(seal, totem, quorum, views, new KeyRotation(_node, seal, totem, views.Sync));
+        var keys = new KeyRotation(_node, seal, totem, views.Sync);
+        var renewal = _node.Options.NextKeyPath is { } nextPath
+            ? new KeyRenewal(_node, seal, totem, views.Sync, keys, nextPath) : null;
+        _parts = new Parts(seal, totem, quorum, views, keys, renewal);
         UpdateDeafness();
         quorum.Device = Config.Device is { } device ? _node.Options.Device?.Invoke(this, device) : null;
         totem.Start();
@@ -482,7 +497,11 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         }
 
         _node.Self = Config.Nodes.FirstOrDefault(n => n.NodeId == _node.Id) ?? _node.Self;
-        parts.Keys.Take(new DatagramKey(Config.Crypto, key, ClusterName));
+        if (parts.Renewal is not { IsInstalling: true })
+        {
+            parts.Keys.Take(new DatagramKey(Config.Crypto, key, ClusterName));
+        }
+
         CryptographicOperations.ZeroMemory(key);
         UseLinks();
         UpdateDeafness();
@@ -510,7 +529,8 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
     }
 
     private sealed record Parts(
-        DatagramCrypto Crypto, TotemHost Totem, QuorumHost Quorum, ViewHost Views, KeyRotation Keys)
+        DatagramCrypto Crypto, TotemHost Totem, QuorumHost Quorum, ViewHost Views, KeyRotation Keys,
+        KeyRenewal? Renewal)
     {
         /// <summary>True once a view is installed for the newest ring.</summary>
         public bool IsSynced => Views.Sync.IsSynced;

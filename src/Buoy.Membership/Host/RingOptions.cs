@@ -19,6 +19,9 @@ public sealed record RingOptions
     /// <summary>The key file. If null, totem.keyfile is used, or else /etc/corosync/authkey.</summary>
     public string? AuthkeyPath { get; init; }
 
+    /// <summary>Where the next key waits until all nodes have it. If null, the ring never makes a key.</summary>
+    public string? NextKeyPath { get; init; }
+
     /// <summary>
     /// The directory that stores the ring sequence number. If null, $BUOY_STATE is used, or else /var/lib/corosync.
     /// </summary>

@@ -123,6 +123,9 @@ public sealed class DatagramCrypto : IDisposable
     /// <summary>The key that is used for sending.</summary>
     public DatagramKey Current => _keys[0];
 
+    /// <summary>Called for a datagram that an accepted key other than <see cref="Current"/> authenticates.</summary>
+    public Action<DatagramKey>? OtherKeyHeard { get; set; }
+
     /// <summary>Returns the node id that a datagram claims, or 0 if it is none of the ring's.</summary>
     public static uint SenderOf(ReadOnlySpan<byte> datagram)
     {
@@ -231,6 +234,11 @@ public sealed class DatagramCrypto : IDisposable
         if (key is null)
         {
             return drop;
+        }
+
+        if (!ReferenceEquals(key, Current))
+        {
+            OtherKeyHeard?.Invoke(key);
         }
 
         sender = BinaryPrimitives.ReadUInt32LittleEndian(datagram[16..]);

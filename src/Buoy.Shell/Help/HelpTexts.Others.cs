@@ -202,7 +202,7 @@ internal static partial class HelpTexts
           Makes this machine a node of an existing cluster. buoy invite on HOST prints the code; no ssh is used.
           > join -c 192.0.2.1
         remove [-y] [-F] NODE
-          Takes a stopped node out of the cluster and of this node's corosync.conf.
+          Takes a stopped node out of the cluster and of this node's corosync.conf. The ring gets a new key.
           A node that was lost instead of stopped needs -F. Make sure first that it is off.
           > remove node2
         health [sbd]

@@ -189,9 +189,23 @@ internal sealed class MemberCommands(Crm crm)
             NodeLevel.Forget(crm, node);
         }
 
-        crm.Messages.Info(
-            $"{name} still has the cluster's key and configuration: do not start the cluster there again");
+        crm.Messages.Info($"{name} still has the cluster's configuration: do not start the cluster there again");
+        RenewKey(name);
         return null;
+    }
+
+    private void RenewKey(string removed)
+    {
+        try
+        {
+            crm.Connection.Call(ControlCommand.RenewKey);
+            crm.Messages.Info("the ring gets a new key as soon as all nodes can take it. Then make a new backup, and "
+                + "update any copy of authkey that you deploy");
+        }
+        catch (Cib.CibException e)
+        {
+            crm.Messages.Warning($"nothing keeps {removed} out of the ring until you change the key: {e.Message}");
+        }
     }
 
     private void Unlist(CorosyncFile file, CorosyncText text, CorosyncText.Section node)

@@ -174,6 +174,10 @@ internal static class ClusterCommand
                     ConfigPath = path,
                     Config = config,
                     AuthkeyPath = authkey,
+
+                    // A pod's key comes from its secret.
+                    NextKeyPath = ControlPaths.IsPod
+                        ? null : Path.Combine(ThisProgram.StateDirectory, NodeFiles.NextKey),
                     StateDirectory = ThisProgram.OwnStateDirectory ?? "/var/lib/corosync",
                     Device = (ring, device) => new QdeviceHost(loop, ring, device, LogRing),
                     Describe = () => Encoding.UTF8.GetBytes(NodeDescription.OfThisNode(path)),

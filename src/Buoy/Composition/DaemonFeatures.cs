@@ -16,6 +16,7 @@ using Buoy.Features.Probes;
 using Buoy.Features.Protection;
 using Buoy.Features.Quic;
 using Buoy.Features.Relay;
+using Buoy.Features.Removal;
 using Buoy.Features.Traffic;
 using Buoy.Features.Traffic.History;
 using Buoy.Linux;
@@ -68,6 +69,7 @@ internal sealed record DaemonFeatures(
         traffic.Failing = clients.Failing;
         var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);
         var alerts = new AlertHost(daemon, () => StatusSampler.Sample(daemon.Call));
+        var removal = new RemovalHost(daemon);
         var relay = new ProbeRelay(loop, daemon.Engine.LocalNodeId, ServeRelayed, daemon.Send, daemon.Respond);
         var reload = new ReloadHost(loop, daemon.Engine, daemon.Executor, daemon.Send, daemon.Respond,
             sharing is null ? CannotCommit : sharing.Commit)
@@ -84,7 +86,7 @@ internal sealed record DaemonFeatures(
         return
         [
             acme, quic, replica, sharing, holds, reload, traffic, history, evidence, probes, alerts, relay,
-            new DrainHost(daemon), protection,
+            new DrainHost(daemon), removal, protection,
         ];
 
         void CannotCommit(string resource, string? user, bool mayBeSkipped, Action<ReloadResult?> done) =>
@@ -92,7 +94,7 @@ internal sealed record DaemonFeatures(
 
         Task<string> ServeRelayed(string text)
         {
-            if ((clients.Serve(text) ?? survey.Serve(text)) is { } response)
+            if ((clients.Serve(text) ?? survey.Serve(text) ?? removal.Serve(text)) is { } response)
             {
                 return response;
             }

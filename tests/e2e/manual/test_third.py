@@ -18,6 +18,7 @@ def test_third(site):
        "openssl req -newkey rsa:2048 -nodes -subj /CN=other -keyout key -outform DER -out other.crq",
        "buoy witness --sign other.crq --cluster other", "systemctl enable --now buoy-witness",
        "buoy corosync-qnetd-tool -l")
+    assert "the witness of a cluster" in on(third, "! apt remove libsqlite3-0 2>&1")
     code = re.search(r"witness add .* (\S+)", on(third, "buoy witness"))[1]
     on(first, f"crm cluster witness add 192.168.4.13 {code}")
     await_status("both nodes reach it")
