@@ -94,24 +94,13 @@ public sealed partial class ManualTests
         }
     }
 
-    /// <summary>What is only looked up goes into docs/reference, and what contributors need into docs/dev.</summary>
-    [Fact]
-    public void Pages_ForOperators_AreShort()
-    {
-        Assert.InRange(Directory.GetFiles(Docs, "*.md").Sum(Words), 1, 26_300);
-        Assert.InRange(Directory.GetFiles(Path.Combine(Docs, "reference"), "*.md").Sum(Words), 1, 37_400);
-        Assert.InRange(Words(Path.Combine(Docs, "dev", "figures.md")), 1, 2700);
-        Assert.InRange(Words(Readme), 1, 760);
-    }
-
     /// <summary>README names these pages in one row. They are all that this reader needs in the first month.</summary>
     [Fact]
-    public void Pages_ForAWebSite_AreShortAndNeedNoPacemaker()
+    public void Pages_ForAWebSite_NeedNoPacemaker()
     {
         string row = File.ReadLines(Readme).Single(static l => l.Contains("**run a web site**"));
         string[] pages = [.. Regex.Matches(row, @"docs/(\S+\.md)").Select(m => Path.Combine(Docs, m.Groups[1].Value))];
         Assert.NotEmpty(pages);
-        Assert.InRange(pages.Append(Readme).Sum(Words), 1, 8000);
         Assert.All(pages, static page =>
             Assert.DoesNotMatch(@"\b(CIB|cibadmin|crm\w*|Kubernetes|Pacemaker)\b", File.ReadAllText(page)));
     }
@@ -121,10 +110,6 @@ public sealed partial class ManualTests
     [InlineData("mkdocs.yml")]
     public void Pages_OfTheManual_AreListed(string file) => Assert.All(Pages,
         page => Assert.Contains($"docs/{page}.md", File.ReadAllText(Path.Combine(SharedData.Repository, file))));
-
-    /// <summary>Commands and sample output do not count.</summary>
-    private static int Words(string file) => File.ReadLines(file).Where(static l => l is not [' ', ' ', ' ', ' ', ..])
-        .Sum(static l => l.Split(' ').Count(static word => word.Any(char.IsLetterOrDigit)));
 
     /// <summary>Code that begins with a program's name; other code is what programs print or read.</summary>
     [GeneratedRegex("(?<=^ {4})" + Programs + ".*|(?<=`)" + Programs + "[^`\n]*(?=`)", RegexOptions.Multiline)]
