@@ -106,6 +106,7 @@ internal sealed class AddressClusterView
         _node.Yield.MayBeOutvoted = !quorate
             && (_node.Yield.MayBeOutvoted || (_quorate && ClusterProperties.AlwaysServesAlone(_controller.Cib)));
         _quorate = quorate;
+        _node.IsQuorate = quorate;
         UpdateLeaseDenial();
     }
 

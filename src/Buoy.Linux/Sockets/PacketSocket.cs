@@ -121,6 +121,44 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
+    /// Opens a socket that receives the IP headers of the TCP and UDP packets that other hosts send to an address (4 or
+    /// 16 bytes) under a mask. It listens to all protocols, because only then does it get a packet before a BPF program
+    /// at the ingress redirects it.
+    /// </summary>
+    /// <param name="index">The interface, or 0 for all but the loopback.</param>
+    public static PacketSocket OpenForClients(int index, ReadOnlySpan<byte> address, ReadOnlySpan<byte> mask)
+    {
+        const ushort Word = 0x20, Byte = 0x30, And = 0x54, IsEqual = 0x15, Return = 0x06, AllProtocols = 3;
+        const int PacketLevel = 263, IgnoreOutgoing = 23;
+
+        // Loads from these offsets give the packet's protocol, its type and the kind of its interface (SKF_AD_OFF).
+        const uint ProtocolAt = 0xFFFFF000, TypeAt = ProtocolAt + 4, HardwareAt = ProtocolAt + 28;
+        const uint ToThisHost = 0, Loopback = 772, Tcp = 6, Udp = 17, HeaderBytes = 40;
+        bool v4 = address.Length == 4;
+        ulong drop = Filter(Return, 0, 0, 0);
+        List<ulong> program = [Filter(Word, 0, 0, HardwareAt), Filter(IsEqual, 0, 1, Loopback), drop];
+        Require(ProtocolAt, uint.MaxValue, v4 ? ProtocolIPv4 : ProtocolIPv6);
+        Require(TypeAt, uint.MaxValue, ToThisHost);
+        for (int i = 0; i < address.Length; i += 4)
+        {
+            Require((uint)((v4 ? 16 : 24) + i), BinaryPrimitives.ReadUInt32BigEndian(mask[i..]),
+                BinaryPrimitives.ReadUInt32BigEndian(address[i..]));
+        }
+
+        program.AddRange([Filter(Byte, 0, 0, v4 ? 9u : 6u), Filter(IsEqual, 2, 0, Tcp), Filter(IsEqual, 1, 0, Udp)]);
+        program.AddRange([drop, Filter(Return, 0, 0, HeaderBytes)]);
+        var result = Open(index, AllProtocols, receive: true, [.. program]);
+
+        // This spares the kernel a copy of each outgoing packet. Before Linux 4.20 it fails, and the filter drops them.
+        int on = 1;
+        _ = setsockopt(result.Fd, PacketLevel, IgnoreOutgoing, &on, sizeof(int));
+        return result;
+
+        void Require(uint offset, uint bits, uint value) => program.AddRange(
+            [Filter(Word, 0, 0, offset), Filter(And, 0, 0, bits), Filter(IsEqual, 1, 0, value & bits), drop]);
+    }
+
+    /// <summary>
     /// Opens a send-only socket, for which each send names the interface. One shared socket is better than many,
     /// because closing a packet socket takes milliseconds (see <see cref="Dispose"/>).
     /// </summary>

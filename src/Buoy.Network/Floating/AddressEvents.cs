@@ -75,6 +75,9 @@ public readonly record struct AddressFacts
     /// </summary>
     public bool HasNewMember { get; init; }
 
+    /// <inheritdoc cref="OwnerContest.WeakerEpoch"/>
+    public ulong? WeakerEpoch { get; init; }
+
     /// <summary>The ring's sequence number.</summary>
     public ulong Ring { get; init; }
 

@@ -14,7 +14,8 @@ public sealed partial class AddressHost
                 _node.Yield.OnProbe(seen.Mac, seen.CannotServe);
             }
             else if (e is AddressPacketReceived claim
-                && Conflict.Ignores(claim.AddressPacket, _node, _outage.WasServed, p.Guard.State))
+                && (Conflict.Ignores(claim.AddressPacket, _node, _outage.WasServed, p.Guard.State)
+                    || _contest.Takes(claim.AddressPacket)))
             {
                 continue;
             }
@@ -49,7 +50,7 @@ public sealed partial class AddressHost
                 Try("address", () => kernel.SetAddress(false));
                 break;
             case BeginAnnouncing:
-                Announce(p);
+                Announce();
                 break;
             case Defend:
                 _ = kernel.Send(AddressPacketKind.Claim, p.Machine.Epoch, null);
@@ -70,5 +71,5 @@ public sealed partial class AddressHost
         }
     }
 
-    private void Announce(Parts p) => Try("announcement", () => p.Kernel.Announce(p.Machine.Epoch, () => AnswersArp));
+    internal void Announce() => Try("announcement", () => Kernel?.Announce(Machine!.Epoch, () => AnswersArp));
 }

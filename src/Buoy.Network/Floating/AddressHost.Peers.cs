@@ -91,6 +91,7 @@ public sealed partial class AddressHost
         }
 
         _forwarder.Poll(p.Kernel);
+        _contest.Poll(p.Kernel, p.Agent.Spliced);
         if (IsLeaving && now >= _countAt)
         {
             Count(p);
@@ -180,7 +181,10 @@ public sealed partial class AddressHost
     private void Publish(Parts p)
     {
         var m = p.Machine;
-        var status = m.Status(p.Kernel.Mac, AnswersArp) with { IsUnannounced = p.Announcing.IsPending };
+        var status = m.Status(p.Kernel.Mac, AnswersArp) with
+        {
+            IsUnannounced = p.Announcing.IsPending, Standing = Standing,
+        };
         if ((Status.Role, status.Role) == (AddressRole.Passive, AddressRole.Requesting)
             && !p.Kernel.IsForwardingSettled)
         {

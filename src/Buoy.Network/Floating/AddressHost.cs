@@ -20,6 +20,7 @@ public sealed partial class AddressHost
     private readonly OutageWatch _outage = new();
     private readonly SpliceOwnership _ownership = new();
     private readonly Forwarder _forwarder;
+    private readonly OwnerContest _contest;
     private readonly LocalRoute _local;
     private readonly TurnTimer _timer;
     private readonly Action _decide;
@@ -37,6 +38,7 @@ public sealed partial class AddressHost
         Name = AddressStatus.NameOf(resource);
         Clients = new(this, node);
         _forwarder = new(this, node);
+        _contest = new(this, node);
         _local = new(this);
         _timer = new(node, Turn);
         _decide = () => Decide(_parts!);
@@ -68,6 +70,8 @@ public sealed partial class AddressHost
     public AddressConflict Conflict { get; } = new();
 
     public bool CannotServe => _node.Yield.CannotServe(Resource);
+
+    public Standing Standing => _contest.Standing;
 
     internal WorkSlices Work => _node.Work;
 
@@ -433,6 +437,7 @@ public sealed partial class AddressHost
             MovesToHealthiest = plan.MovesToHealthiest,
             TakeFrom = decides ? _node.Quorum?.TakeFrom ?? long.MinValue : 0,
             HasNewMember = now < _node.HasNewMemberUntil,
+            WeakerEpoch = _contest.WeakerEpoch,
             Ring = _node.Term,
             TokenMs = _node.TokenMs,
             IsUnprobed = p.Settings.Announce != AnnounceKind.Arp,
@@ -535,7 +540,7 @@ public sealed partial class AddressHost
         ReportOutage();
         if (_split.HasEnded(_peers, Now) && AnswersArp && !p.Machine.IsUnproven)
         {
-            Announce(p);
+            _contest.AnnounceAfterReturn();
         }
 
         int lost = Clients.ResetLost(p.Machine, p.Kernel);

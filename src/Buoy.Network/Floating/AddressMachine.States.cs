@@ -176,6 +176,18 @@ public sealed partial class AddressMachine
         }
     }
 
+    /// <summary>Keeps the address against an owner with a worse standing, which yields to the later epoch.</summary>
+    private void OutbidWeakerOwner(in PeerSummary seen)
+    {
+        if (_facts.WeakerEpoch is { } rival && rival >= _epoch)
+        {
+            _highestEpoch = Math.Max(_highestEpoch, rival);
+            RaiseEpoch(seen);
+            Note(AddressNotice.Kept, $"{address} stays here: its other owner lacks the clients or the majority");
+            NotifyGuard(new EpochRaised(_epoch));
+        }
+    }
+
     /// <summary>Asserts what must hold between two events.</summary>
     private void AssertInvariants()
     {

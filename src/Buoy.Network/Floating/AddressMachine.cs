@@ -305,6 +305,7 @@ public sealed partial class AddressMachine(
             Until = Math.Max(Until, Math.Min(_now - (_now % ResponseMs) + DecideMs, _stoppedAt + _facts.DrainMs));
         }
 
+        OutbidWeakerOwner(seen);
         if (!_facts.GuardWants || (seen.Server is { } rival && HasPrecedence(rival)))
         {
             OnDisplaced(seen);

@@ -106,6 +106,12 @@ public sealed partial class AddressNode
 
     public PartitionStepDown Yield => field ??= new(this);
 
+    /// <summary>Whether the view has quorum, also where the configuration lets a node serve without it.</summary>
+    public bool IsQuorate { get; set; }
+
+    /// <summary>Whether a known node is outside the view.</summary>
+    internal bool IsNodeMissing => _isNodeMissing;
+
     /// <summary>True while the ring's token is overdue.</summary>
     public bool Suspicious { get; private set; }
 

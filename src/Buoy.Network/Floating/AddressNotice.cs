@@ -54,6 +54,9 @@ public enum AddressNotice
     /// </summary>
     EpochEarned,
 
+    /// <summary>Another node has the address too, and this one keeps it for its clients or its majority.</summary>
+    Kept,
+
     /// <summary>A system call has failed.</summary>
     KernelError,
 

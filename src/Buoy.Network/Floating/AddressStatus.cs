@@ -55,6 +55,9 @@ public readonly record struct AddressStatus
     /// </summary>
     public ulong Epoch { get; init; }
 
+    /// <summary>What speaks for this node if another one owns the address too.</summary>
+    public Standing Standing { get; init; }
+
     public MacAddress Mac { get; init; }
 
     /// <summary>The number of the node's last request for the address.</summary>
@@ -70,6 +73,7 @@ public readonly record struct AddressStatus
     public static AddressStatus Read(ReadOnlySpan<byte> b) => new()
     {
         Role = (AddressRole)(b[0] & 3),
+        Standing = (Standing)((b[0] >> 2) & 7),
         AnswersArp = (b[1] & 1) != 0,
         IsStarted = (b[1] & 2) != 0,
         IsStopped = (b[1] & 4) != 0,
@@ -85,7 +89,7 @@ public readonly record struct AddressStatus
     public void Write(Span<byte> b)
     {
         BinaryPrimitives.WriteUInt64BigEndian(b, Mac.Value);
-        b[0] = (byte)Role;
+        b[0] = (byte)((int)Role | ((int)Standing << 2));
         int flags = AnswersArp ? 1 : 0;
         flags |= IsStarted ? 2 : 0;
         flags |= IsStopped ? 4 : 0;

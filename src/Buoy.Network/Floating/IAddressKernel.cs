@@ -120,6 +120,14 @@ public interface IAddressKernel : IDisposable
     /// </summary>
     void AwaitNewClients(Action<IReadOnlyList<FlowKey>> received);
 
+    /// <summary>
+    /// Returns whether another host has sent a TCP or UDP packet to the address since the last call. It watches from
+    /// the first call until <see cref="IgnoreClientPackets"/>.
+    /// </summary>
+    bool TakeClientPackets();
+
+    void IgnoreClientPackets();
+
     IReadOnlyCollection<ushort> OpenPorts();
 
     void CloseConnections(bool onlyIdle);

@@ -46,6 +46,9 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>The time at which <see cref="ResetLost"/> next has ACKs to send.</summary>
     public long NextAt => _isResetting ? long.MaxValue : _lost.NextAt;
 
+    /// <summary>Whether this node has connections that have lasted for two scans.</summary>
+    public bool HasOwn => _ledger.Lasting.Count > 0;
+
     private long Now => node.Clock.Now;
 
     private long ResetDelayMs => node.PlanOf(host.Resource).ResetDelayMs ?? AddressTimes.ResetDelayMs;

@@ -57,6 +57,12 @@ public readonly record struct AddressPacket(AddressPacketKind Kind, MacAddress M
     /// Whether the probing node could not serve any client, so that releasing the address for it is of no use.
     /// </summary>
     public bool CannotServe { get; init; }
+
+    /// <summary>Whether no daemon has made the packet, as with a kernel's response to a probe.</summary>
+    public bool IsUntagged { get; init; }
+
+    /// <summary>What speaks for the sender of a claim.</summary>
+    public Standing Standing { get; init; }
 }
 
 /// <summary>A cluster node on the segment.</summary>

@@ -40,8 +40,10 @@ internal abstract class GuardWire
     public virtual byte[] Group => [];
 
     /// <summary>Builds a packet of the given kind.</summary>
-    /// <param name="cannotServe">Sent as a byte after the tag, or before it in the IPv6 option.</param>
-    public abstract byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false);
+    /// <param name="cannotServe">The lowest bit of a byte after the tag, or before it in the IPv6 option.</param>
+    /// <param name="standing">The other bits of that byte, in a claim only.</param>
+    public abstract byte[] Encode(
+        AddressPacketKind kind, ulong term, bool cannotServe = false, Standing standing = Standing.Unknown);
 
     /// <summary>A request for a neighbour's MAC address, with the floating IP as its sender.</summary>
     public abstract byte[] Request(IPAddress neighbour, ulong term);
@@ -58,6 +60,12 @@ internal abstract class GuardWire
         BinaryPrimitives.WriteUInt64BigEndian(tag.AsSpan(5), term);
         return tag;
     }
+
+    protected static byte EncodeFlags(AddressPacketKind kind, bool cannotServe, Standing standing) =>
+        (byte)(Convert.ToByte(cannotServe) | (kind == AddressPacketKind.Claim ? (int)standing << 1 : 0));
+
+    protected static Standing StandingIn(byte flags) =>
+        flags >> 1 <= (int)Standing.ServingInMajority ? (Standing)(flags >> 1) : Standing.Unknown;
 
     /// <summary>Reads the tag. Returns null if there is none, as in the packets of other hosts.</summary>
     protected static (AddressPacketKind Kind, ulong Term)? ReadTag(ReadOnlySpan<byte> tag)
@@ -76,11 +84,12 @@ internal abstract class GuardWire
 
         public override byte[] Everybody => ArpPacket.BroadcastMac.ToArray();
 
-        public override byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false)
+        public override byte[] Encode(
+            AddressPacketKind kind, ulong term, bool cannotServe = false, Standing standing = Standing.Unknown)
         {
             var packet = kind == AddressPacketKind.Claim ? ArpPacket.AnnounceRequest(mac, address)
                 : ArpPacket.Probe(mac, address);
-            return [.. packet.ToBytes(), .. EncodeTag(kind, term), Convert.ToByte(cannotServe)];
+            return [.. packet.ToBytes(), .. EncodeTag(kind, term), EncodeFlags(kind, cannotServe, standing)];
         }
 
         public override byte[] Request(IPAddress neighbour, ulong term) =>
@@ -100,7 +109,12 @@ internal abstract class GuardWire
             var from = MacAddress.From(p.SenderMac);
             if (p.SenderAddress.Equals(address))
             {
-                return new AddressPacket(AddressPacketKind.Claim, from, tag?.Term ?? 0);
+                bool hasFlags = tag is not null && packet.Length > ArpPacket.Bytes + TagBytes;
+                return new AddressPacket(AddressPacketKind.Claim, from, tag?.Term ?? 0)
+                {
+                    IsUntagged = tag is null,
+                    Standing = hasFlags ? StandingIn(packet[ArpPacket.Bytes + TagBytes]) : Standing.Unknown,
+                };
             }
 
             if (!p.IsReply && p.SenderAddress.Equals(IPAddress.Any) && p.TargetAddress.Equals(address))
@@ -132,9 +146,10 @@ internal abstract class GuardWire
 
         public override byte[] Group => [0xFF, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xFF, .. _address.AsSpan(13)];
 
-        public override byte[] Encode(AddressPacketKind kind, ulong term, bool cannotServe = false)
+        public override byte[] Encode(
+            AddressPacketKind kind, ulong term, bool cannotServe = false, Standing standing = Standing.Unknown)
         {
-            byte[] option = [Experiment, 2, Convert.ToByte(cannotServe), .. EncodeTag(kind, term)];
+            byte[] option = [Experiment, 2, EncodeFlags(kind, cannotServe, standing), .. EncodeTag(kind, term)];
             if (kind == AddressPacketKind.Claim)
             {
                 return NeighbourAdvertisement.ToBytes(link.Mac, address, NeighbourAdvertisement.IsRouter(link), option);
@@ -172,7 +187,7 @@ internal abstract class GuardWire
 
             ReadOnlySpan<byte> mac = default;
             (AddressPacketKind Kind, ulong Term)? tag = null;
-            bool cannotServe = false;
+            byte flags = 0;
             for (var rest = p[(HeaderBytes + FixedBytes)..]; rest.Length >= 8 && rest[1] > 0;)
             {
                 int length = Math.Min(rest[1] * 8, rest.Length);
@@ -183,7 +198,7 @@ internal abstract class GuardWire
                 else if (rest[0] == Experiment && length >= 16)
                 {
                     tag = ReadTag(rest[3..length]);
-                    cannotServe = rest[2] == 1;
+                    flags = tag is null ? flags : rest[2];
                 }
 
                 rest = rest[length..];
@@ -194,7 +209,7 @@ internal abstract class GuardWire
                 return null;
             }
 
-            return seen with { CannotServe = cannotServe };
+            return seen with { CannotServe = (flags & 1) != 0, IsUntagged = tag is null, Standing = StandingIn(flags) };
         }
 
         /// <summary>

@@ -26,6 +26,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     private bool _hasForwarded;
     private long _heldUntil, _forwardsUntil;
     private Announcer? _announcer;
+    private ClientPacketWatch? _clientPackets;
 
     /// <summary>
     /// Builds probes for this node's own address. A host that answers those too is an ARP proxy of the network, and not
@@ -255,7 +256,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
             _listener?.Socket.SendControl(control);
         }
 
-        byte[] packet = _wire.Encode(kind, epoch, _host?.CannotServe == true);
+        byte[] packet = _wire.Encode(kind, epoch, _host?.CannotServe == true, OwnStanding());
         if (_listener?.Socket.Send(packet, to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0)
         {
             return new LinuxException("probe", errno).Message;
@@ -268,14 +269,13 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     {
         _announcer?.Dispose();
         bool isOnlyRouted = _options.Kind == AnnounceKind.Route && !IsInOwnSubnet();
-        _announcer = isOnlyRouted
-            ? null
-            : _options.Agent.Announce(_options.Resource, Link, may, _wire.Encode(AddressPacketKind.Claim, epoch));
+        byte[] claim = _wire.Encode(AddressPacketKind.Claim, epoch, standing: OwnStanding());
+        _announcer = isOnlyRouted ? null : _options.Agent.Announce(_options.Resource, Link, may, claim);
 
         // With epoch 0 the address may be another node's, and a cloud's network learns nothing from ARP.
         bool repeats = _announcer is { Sent: > 0 } && epoch > 0
             && _options.Kind is AnnounceKind.Arp or AnnounceKind.Route;
-        Reminders = repeats ? new PeriodicAnnouncer(_wire, epoch, may, EventLoop.Now) : null;
+        Reminders = repeats ? new PeriodicAnnouncer(_wire, epoch, may, EventLoop.Now, OwnStanding) : null;
     }
 
     public void PlaceTicket(int ms) => _lease.PlaceTicket(ms);
@@ -401,6 +401,22 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> received) =>
         _shared.Syns(Info.IsIPv4).Await(Address, received);
+
+    public bool TakeClientPackets()
+    {
+        // The packets of a routed address arrive at any interface.
+        int link = _options.Kind == AnnounceKind.Route ? 0 : Link.Index;
+        var watch = _shared.ClientPackets(link, Info.IsIPv4);
+        if (watch != _clientPackets)
+        {
+            IgnoreClientPackets();
+            _clientPackets = watch;
+        }
+
+        return watch.Take(Address, EventLoop.Now);
+    }
+
+    public void IgnoreClientPackets() => _clientPackets?.Remove(Address);
 
     public IReadOnlyCollection<ushort> OpenPorts() =>
         [.. _shared.Reader.OpenPorts(Address).Where(port => port != _options.AnnouncerPort)];
@@ -535,8 +551,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         }
     }
 
+    private Standing OwnStanding() => _host?.Standing ?? Standing.Unknown;
+
     private void CloseSockets()
     {
+        IgnoreClientPackets();
         _announcer?.Dispose();
         _shared.Syns(Info.IsIPv4).Remove(Address);
         _listener?.Dispose();

@@ -10,7 +10,8 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 /// <param name="may">Returns whether this node still answers ARP for the address.</param>
 /// <param name="since">The time at which the first announcement was sent.</param>
-internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> may, long since)
+internal sealed class PeriodicAnnouncer(
+    GuardWire wire, ulong epoch, Func<bool> may, long since, Func<Standing> standing)
 {
     private const int EveryMs = 60_000, FirstRequests = 3, RequestMs = 2000;
 
@@ -49,7 +50,8 @@ internal sealed class PeriodicAnnouncer(GuardWire wire, ulong epoch, Func<bool> 
         {
             _broadcasts = Math.Min(_broadcasts + 1, Pauses.Length);
             _broadcastAt = now + (_broadcasts < Pauses.Length ? Pauses[_broadcasts] : EveryMs);
-            send(wire.Protocol, wire.Encode(AddressPacketKind.Claim, epoch), (wire.Protocol == PacketSocket.ProtocolArp
+            byte[] claim = wire.Encode(AddressPacketKind.Claim, epoch, standing: standing());
+            send(wire.Protocol, claim, (wire.Protocol == PacketSocket.ProtocolArp
                 ? ArpPacket.BroadcastMac : NeighbourAdvertisement.AllNodesMac).ToArray());
         }
     }

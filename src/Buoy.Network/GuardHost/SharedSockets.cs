@@ -10,6 +10,7 @@ public sealed class SharedSockets(
 {
     private readonly Dictionary<(int, ushort), SegmentSocket> _segments = [];
     private readonly Dictionary<ushort, PacketSocket> _senders = [];
+    private readonly Dictionary<(int, bool), ClientPacketWatch> _clientPackets = [];
     private readonly SynListener _syns4 = new(loop), _syns6 = new(loop);
 
     public SharedNeighbours Neighbours { get; } = new(loop, stack, isMember);
@@ -23,6 +24,9 @@ public sealed class SharedSockets(
     }
 
     internal SynListener Syns(bool v4) => v4 ? _syns4 : _syns6;
+
+    internal ClientPacketWatch ClientPackets(int link, bool v4) =>
+        _clientPackets.GetValueOrDefault((link, v4)) ?? (_clientPackets[(link, v4)] = new(link));
 
     internal SegmentSocket Segment(int link, ushort protocol) =>
         _segments.GetValueOrDefault((link, protocol)) ?? (_segments[(link, protocol)] = new(loop, link, protocol));

@@ -70,7 +70,8 @@ internal sealed class AddressSegment(ClusterWorld world)
                 machine.Kernel.Hear(sighting);
                 if (sighting.Kind != AddressPacketKind.Claim && machine.Kernel.Speaks)
                 {
-                    Send(machine.Kernel, new AddressPacket(AddressPacketKind.Claim, machine.Mac), from.Mac);
+                    var response = new AddressPacket(AddressPacketKind.Claim, machine.Mac) { IsUntagged = true };
+                    Send(machine.Kernel, response, from.Mac);
                 }
             });
         }
@@ -184,6 +185,11 @@ internal sealed class AddressSegment(ClusterWorld world)
     /// <summary>What <see cref="ForwardRules"/> and the kernel's TCP do with a packet.</summary>
     private void Deliver(SimulatedKernel? at, int connection, bool isSyn, int ttl)
     {
+        if (at is { Machine.ReachesGateway: true } && (isSyn || _open.ContainsKey(connection)))
+        {
+            at.NotePacket();
+        }
+
         if (!isSyn && (!_open.ContainsKey(connection) || at?.Records.Contains(connection) == true))
         {
             return;

@@ -185,6 +185,19 @@ internal sealed class ClusterWorld
         }
     }
 
+    /// <summary>A node is cut off from the other nodes and the clients, but its gateway still answers ARP.</summary>
+    public void Strand(Machine machine)
+    {
+        Tell(machine.Name, "IS STRANDED");
+        machine.IsStranded = true;
+        foreach (var other in Machines.Where(m => m != machine))
+        {
+            CutSegment(machine.Id, other.Id);
+            CutRing(machine.Id, other.Id);
+            CutRing(other.Id, machine.Id);
+        }
+    }
+
     /// <summary>Two nodes cannot ask each other on the segment from now until a moment.</summary>
     public void NoteApart(uint a, uint b, long until)
     {
@@ -207,6 +220,7 @@ internal sealed class ClusterWorld
         foreach (var machine in Machines)
         {
             machine.IsPlugged = true;
+            machine.IsStranded = false;
         }
 
         foreach (var cuts in _segmentCuts.Values)

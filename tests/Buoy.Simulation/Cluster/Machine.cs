@@ -48,7 +48,10 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
     /// <summary>Until when it had an impairment or a disk fault of its own.</summary>
     public long? ImpairedUntil => Impairment != Impairment.None || Disk != DiskFault.None ? world.Now : _impairedAt;
 
-    public bool ReachesGateway => IsPlugged && !Lacks(Impairment.Gateway);
+    /// <summary>Its switch is cut off from the clients, and answers ARP for the gateway by itself.</summary>
+    public bool IsStranded { get; set; }
+
+    public bool ReachesGateway => IsPlugged && !IsStranded && !Lacks(Impairment.Gateway);
 
     public bool ReachesClients => ReachesGateway && !Lacks(Impairment.Route);
 
@@ -70,7 +73,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
     /// do what they say, and it has quorum where that matters; null: something is.
     /// </summary>
     public long? SoundSince => Daemon is not { } daemon || ring.PausedUntil > world.Now || AgentFault != AgentFault.None
-        || !IsPlugged ? null
+        || !IsPlugged || IsStranded ? null
         : world.Setup is { WithoutQuorum: "ignore", HasWitness: false } ? _wellSince
         : daemon.QuorateSince is { } quorate ? Math.Max(quorate, _wellSince) : null;
 

@@ -21,7 +21,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     private Action<IReadOnlyList<FlowKey>>? _awaitsClients;
     private Queue<FlowKey>? _syns;
     private long _ticketUntil, _leaseUntil, _openUntil, _resetsFrom;
-    private bool _isLocal, _listens;
+    private bool _isLocal, _listens, _watchesPackets, _hasPacket;
     private int _announcement;
 
     public Machine Machine => machine;
@@ -87,6 +87,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     public void Dispose()
     {
         (_host, _daemon, _listens, Reminders) = (null, null, false, null);
+        IgnoreClientPackets();
         (_awaitsClients, _syns) = (null, null);
         _inbox.Clear();
     }
@@ -173,8 +174,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     {
         if (Announcer is null && (kind == AddressPacketKind.Claim || !_daemon!.Has(ClusterMutation.NeverProbes)))
         {
-            World.Segment.Send(
-                this, new AddressPacket(kind, Mac, epoch) { CannotServe = _host?.CannotServe == true }, to);
+            byte[] packet = Wire.Encode(kind, epoch, _host?.CannotServe == true, OwnStanding());
+            World.Segment.Send(this, Wire.Decode(packet)!.Value, to);
         }
 
         return null;
@@ -183,7 +184,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     public void Announce(ulong epoch, Func<bool> may)
     {
         int announcement = ++_announcement;
-        Reminders = Announcer is null && epoch > 0 ? new PeriodicAnnouncer(Wire, epoch, may, Now) : null;
+        Reminders = Announcer is null && epoch > 0 ? new PeriodicAnnouncer(Wire, epoch, may, Now, OwnStanding) : null;
         _ = Send(AddressPacketKind.Claim, epoch, null);
         for (int i = 1; AnnouncementSchedule.Offset(i, 6, 0) is { } offset; i++)
         {
@@ -262,6 +263,18 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
 
     public IReadOnlyCollection<FlowKey> Established() => [.. Sockets.Select(Flow)];
 
+    /// <summary>A client's packet reaches the interface.</summary>
+    public void NotePacket() => _hasPacket = true;
+
+    public bool TakeClientPackets()
+    {
+        bool hasArrived = _watchesPackets && _hasPacket;
+        (_watchesPackets, _hasPacket) = (true, false);
+        return hasArrived;
+    }
+
+    public void IgnoreClientPackets() => _watchesPackets = false;
+
     public IReadOnlyCollection<ushort> OpenPorts() => machine.Listens ? [Port] : [];
 
     public void CloseConnections(bool onlyIdle) => World.Segment.End(this, "its drain is over");
@@ -285,6 +298,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
         Sockets.ExceptWith(flows.Select(static f => (int)f.Client).Where(c => !World.Segment.IsOpen(c)));
 
     private static FlowKey Flow(int connection) => new((uint)connection, 1, Port);
+
+    private Standing OwnStanding() => _host?.Standing ?? Standing.Unknown;
 
     private void ReadSyns()
     {

@@ -28,8 +28,8 @@ internal sealed class SimulatedProbe(SimulatedDaemon daemon, SegmentWatch watch)
     {
         if (Machine.IsPlugged)
         {
-            var (address, mac) = Machine.ReachesGateway ? (SimulatedGateway.Address, SimulatedGateway.Mac)
-                : (Host, HostMac);
+            bool hearsGateway = Machine.ReachesGateway || Machine.IsStranded;
+            var (address, mac) = hearsGateway ? (SimulatedGateway.Address, SimulatedGateway.Mac) : (Host, HostMac);
             daemon.HasReachedGateway |= Machine.ReachesClients;
             daemon.After(1, () => watch.OnResponse(address, mac));
         }
