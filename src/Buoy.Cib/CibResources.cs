@@ -19,7 +19,7 @@ public sealed class CibResources
         Section = cib.Element("configuration")?.Element("resources") ?? new XElement("resources");
         var templates = Section.Elements("template").ToLookup(static t => t.Id);
         Primitives = [.. Section.Descendants("primitive")
-            .Select(p => new CibPrimitive(cib, p, templates[p.TemplateRef].FirstOrDefault()))];
+            .Select(p => new CibPrimitive(p, templates[p.TemplateRef].FirstOrDefault()))];
         foreach (var primitive in Primitives)
         {
             _byId.TryAdd(primitive.Id, primitive);
@@ -39,14 +39,12 @@ public sealed class CibResources
 /// <summary>A primitive of <see cref="CibResources"/>.</summary>
 public sealed class CibPrimitive
 {
-    private readonly XElement _cib;
     private readonly XElement[] _withTemplate;
 
-    internal CibPrimitive(XElement cib, XElement element, XElement? template)
+    internal CibPrimitive(XElement element, XElement? template)
     {
-        _cib = cib;
         Element = element;
-        _withTemplate = template is null ? [element] : [element, template];
+        _withTemplate = template is null ? [element] : [template, element];
         var agent = element.Attribute("type") is null ? template ?? element : element;
         Id = element.Id ?? "";
         Class = agent.AgentClass ?? "";
@@ -111,7 +109,8 @@ public sealed class CibPrimitive
 
     /// <summary>The intervals of its monitor operations, as written.</summary>
     public IEnumerable<string> MonitorIntervals =>
-        from op in _withTemplate.Elements("operations").Select(Resolve).Elements("op")
+        from op in Enumerable.Reverse(_withTemplate).Elements("operations").Select(static e => e.Resolved)
+            .Elements("op")
         where op.NameAttribute == "monitor"
         select op.Interval ?? "0";
 
@@ -130,33 +129,22 @@ public sealed class CibPrimitive
     public string? Value(string name) => Values(name).Select(static p => p.Value).FirstOrDefault();
 
     /// <summary>
-    /// Returns a parameter's non-empty values: the primitive's own first, then its template's, its group's and its
-    /// clone's.
+    /// Returns a parameter's non-empty values: the primitive's and its template's by the scores of their sets, then
+    /// its group's and its clone's.
     /// </summary>
     public IEnumerable<ResourceParameter> Values(string name) => Parameters[name];
 
     /// <summary>Returns a meta attribute, which is inherited like a parameter, or null if it is not set.</summary>
     public string? Meta(string name) => Pairs("meta_attributes")[name].Select(static p => p.Value).FirstOrDefault();
 
+    /// <summary>A template's sets rank with the primitive's own. Those of a parent come after all of them.</summary>
     private ILookup<string, ResourceParameter> Pairs(string kind) => (
-        from set in _withTemplate.Concat(Element.Ancestors()).Elements(kind).Select(Resolve)
-        from written in set.Elements("nvpair")
-        let pair = Resolve(written)
-        let value = (pair.ValueAttribute ?? "").Trim()
+        from sets in Element.Ancestors().Select(parent => parent.Elements(kind)).Prepend(_withTemplate.Elements(kind))
+        from pair in sets.Pairs()
+        let value = (pair.Value ?? "").Trim()
         where value.Length > 0
-        select (Name: (string?)(written.Attribute("name") ?? pair.Attribute("name")) ?? "",
-            Value: new ResourceParameter(value, set.Element("rule") is not null)))
+        select (pair.Name, Value: new ResourceParameter(value, pair.Set.Element("rule") is not null)))
         .ToLookup(static p => p.Name, static p => p.Value);
 
     private bool IsHeartbeat(string type) => Type == type && Class == "ocf" && Provider == "heartbeat";
-
-    private XElement Resolve(XElement e)
-    {
-        if (e.IdRef is { } id)
-        {
-            return _cib.Descendants(e.Name).FirstOrDefault(d => d.Id == id) ?? e;
-        }
-
-        return e;
-    }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Xml.Linq;
 
 namespace Buoy.Cib;
@@ -87,7 +86,7 @@ public static class ClusterProperties
         {
             foreach (XElement set in Sets(cib))
             {
-                if (In(cib, set, each) is { } value)
+                if (In(set, each) is { } value)
                 {
                     return (each, value);
                 }
@@ -104,31 +103,12 @@ public static class ClusterProperties
     /// Returns whether a set with a rule contains the option. Only the scheduler knows when such a rule matches.
     /// </summary>
     public static bool DependsOnRule(XElement cib, string name) => Sets(cib)
-        .Any(set => set.Element("rule") is not null && Names(name).Any(each => In(cib, set, each) is not null));
+        .Any(set => set.Element("rule") is not null && Names(name).Any(each => In(set, each) is not null));
 
-    private static IEnumerable<XElement> Sets(XElement cib) =>
-        (cib.Element("configuration")?.Element("crm_config")?.Elements("cluster_property_set") ?? [])
-        .Select(set => Resolve(cib, set)).OrderByDescending(static set => set.Id == Bootstrap)
-        .ThenByDescending(static set => Rank(set.Score));
+    private static IEnumerable<XElement> Sets(XElement cib) => cib.Elements("configuration").Elements("crm_config")
+        .Elements("cluster_property_set").ByPrecedence().Select(static set => set.Resolved);
 
-    private static string? In(XElement cib, XElement set, string name) => set.Descendants("nvpair")
-        .Select(pair => Resolve(cib, pair)).Where(pair => pair.NameAttribute == name)
+    private static string? In(XElement set, string name) => set.Descendants("nvpair")
+        .Select(static pair => pair.Resolved).Where(pair => pair.NameAttribute == name)
         .Select(static pair => pair.ValueAttribute).FirstOrDefault(static value => value is not null);
-
-    private static XElement Resolve(XElement cib, XElement e)
-    {
-        if (e.IdRef is not { } id)
-        {
-            return e;
-        }
-
-        return cib.Elements("configuration").Descendants(e.Name).FirstOrDefault(o => o.Id == id) ?? e;
-    }
-
-    private static long Rank(string? score) => score switch
-    {
-        "INFINITY" or "+INFINITY" => long.MaxValue,
-        "-INFINITY" => long.MinValue,
-        _ => long.TryParse(score, CultureInfo.InvariantCulture, out long n) ? n : 0,
-    };
 }

@@ -103,7 +103,7 @@ internal sealed class Run
         var colocations = new ColocationReader(cluster, _reader, _orders);
         var orders = new OrderReader(cluster, _reader, _actions, _orders);
         var tickets = new TicketConstraints(cluster, _fencing);
-        foreach (XElement e in _reader.Section("constraints").Elements())
+        foreach (XElement e in _reader.Constraints(Cluster))
         {
             switch (e.Name.LocalName)
             {

@@ -323,7 +323,7 @@ internal sealed class KeepalivedResources
             return;
         }
 
-        // The weight needs a second constraint, because only the first rule of a constraint counts.
+        // The weight has a constraint of its own, because Pacemaker 3's schema allows only one rule in each.
         string weighted = $"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule";
         if (check.HasNumber)
         {

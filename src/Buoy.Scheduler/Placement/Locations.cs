@@ -19,7 +19,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
 
     public void ApplyConstraints()
     {
-        foreach (XElement e in reader.Section("constraints").Elements("rsc_location"))
+        foreach (XElement e in reader.Constraints(cluster).Where(static e => e.Name == "rsc_location"))
         {
             if (e.Element("resource_set") is not null)
             {
@@ -184,42 +184,40 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader, PatternMat
     private void Apply(
         XElement e, IEnumerable<Resource> resources, ResourceRole? setRole, string[]? match, string? setScore)
     {
-        string? discovery = (string?)e.Attribute("resource-discovery");
         ResourceRole? role = setRole ?? Roles.Parse(e.Role);
         foreach (Resource resource in resources)
         {
-            List<(Node, int)> scores;
             if (cluster.NodeByName((string?)e.Attribute("node")) is { } node)
             {
-                int? score = Score.Parse(setScore ?? e.Score);
-                if (score is null)
+                if (Score.Parse(setScore ?? e.Score) is { } score)
                 {
-                    continue;
+                    ApplyScores(e, resource, role, [(node, score)]);
                 }
 
-                scores = [(node, score.Value)];
-            }
-            else if (reader.Children(e, "rule").FirstOrDefault() is { } rule)
-            {
-                role = Roles.Parse(rule.Role) ?? role;
-                scores = ByRule(rule, resource, match);
-            }
-            else
-            {
                 continue;
             }
 
-            // If no node matches the rule or the role, exclusive discovery leaves the resource without any node.
-            MarkExclusive(resource, DiscoveryOf(discovery), role);
-
-            foreach ((Node n, int score) in scores)
+            // Each rule counts like a constraint of its own.
+            foreach (XElement rule in reader.Children(e, "rule"))
             {
-                ApplyScore(resource, n, score, role);
-                Note(e, resource, n, score);
-                if (role != ResourceRole.Promoted)
-                {
-                    ApplyDiscovery(resource, n, discovery);
-                }
+                ApplyScores(e, resource, Roles.Parse(rule.Role) ?? role, ByRule(rule, resource, match));
+            }
+        }
+    }
+
+    private void ApplyScores(XElement e, Resource resource, ResourceRole? role, List<(Node, int)> scores)
+    {
+        // If no node matches the rule or the role, exclusive discovery leaves the resource without any node.
+        string? discovery = (string?)e.Attribute("resource-discovery");
+        MarkExclusive(resource, DiscoveryOf(discovery), role);
+
+        foreach ((Node node, int score) in scores)
+        {
+            ApplyScore(resource, node, score, role);
+            Note(e, resource, node, score);
+            if (role != ResourceRole.Promoted)
+            {
+                ApplyDiscovery(resource, node, discovery);
             }
         }
     }

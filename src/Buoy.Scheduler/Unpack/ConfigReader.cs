@@ -17,6 +17,10 @@ internal sealed class ConfigReader(XElement cib)
     public XElement Section(string name) =>
         Cib.Element("configuration")?.Element(name) ?? _missing;
 
+    /// <summary>Returns the constraints, but for those with a <c>lifetime</c> of which no rule holds now.</summary>
+    public IEnumerable<XElement> Constraints(Cluster cluster) => Section("constraints").Elements()
+        .Where(e => e.Element("lifetime") is not { } lifetime || Passes(lifetime, new RuleContext(cluster)));
+
     /// <summary>The element itself, or the one its <c>id-ref</c> names.</summary>
     public XElement Resolve(XElement element)
     {
@@ -40,7 +44,8 @@ internal sealed class ConfigReader(XElement cib)
     }
 
     /// <summary>
-    /// Returns the blocks by descending score, with ties in file order. <paramref name="firstId"/> comes first.
+    /// Returns the blocks by descending score. Of two with one score, the later in the file comes first, as in
+    /// Pacemaker. <paramref name="firstId"/> comes before all.
     /// </summary>
     public IEnumerable<XElement> Blocks(XElement parent, string name, string? firstId = null)
     {
@@ -50,7 +55,7 @@ internal sealed class ConfigReader(XElement cib)
         {
             if (only is not null)
             {
-                return Children(parent, name)
+                return Children(parent, name).Reverse()
                     .OrderByDescending(b => firstId is not null && b.Id == firstId)
                     .ThenByDescending(b => Score.Parse(b.Score) ?? 0);
             }

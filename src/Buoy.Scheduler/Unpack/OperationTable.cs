@@ -178,9 +178,10 @@ internal sealed class OperationTable
         Role = Roles.Parse(e.Role),
     };
 
+    /// <summary>Only the attribute counts, and not what the monitor gets from its sets or from the defaults.</summary>
     private string? ProbeTimeout() =>
         All.Where(o => o is { Name: "monitor", IntervalMs: > 0, Enabled: true })
             .OrderBy(o => o.IntervalMs)
-            .Select(o => Meta(o.Name, o.IntervalMs)["timeout"] + "ms")
+            .Select(o => (string?)o.Element.Attribute("timeout"))
             .FirstOrDefault();
 }

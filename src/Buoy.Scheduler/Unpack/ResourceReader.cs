@@ -408,14 +408,14 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         var merged = new XElement(
             "primitive", e.Attributes(), template.Attributes().Where(a => e.Attribute(a.Name) is null));
 
-        // Own blocks come first, so that they win; template blocks follow.
+        // Own operations come first and own blocks last, so that they win over the template's.
         XElement[] own = [.. e.Elements("operations").Select(reader.Resolve).SelectMany(o => reader.Children(o, "op"))];
         IEnumerable<XElement> inherited = template.Elements("operations").Select(reader.Resolve)
             .SelectMany(o => reader.Children(o, "op"))
             .Where(t => !own.Any(o => SameOperation(o, t)));
         merged.Add(new XElement("operations", own.Concat(inherited).Select(o => new XElement(o))));
-        merged.Add(e.Elements().Where(c => c.Name.LocalName != "operations").Select(c => new XElement(c)));
         merged.Add(template.Elements().Where(c => c.Name.LocalName != "operations").Select(c => new XElement(c)));
+        merged.Add(e.Elements().Where(c => c.Name.LocalName != "operations").Select(c => new XElement(c)));
         return merged;
     }
 

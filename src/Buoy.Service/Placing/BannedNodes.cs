@@ -28,15 +28,12 @@ public sealed class BannedNodes(XElement cib)
 
     private (string Resource, string Node)[] Bans => field ??= [.. cib.Elements("configuration")
         .Elements("constraints").Elements("rsc_location")
-        .Where(static l => l.Score == "-INFINITY")
+        .Where(static l => l.Score == "-INFINITY" && l.Element("lifetime") is null)
         .Select(static l => (l.ResourceRef ?? "", (string?)l.Attribute("node") ?? ""))];
 
     /// <summary>The nodes on which an attribute is true.</summary>
     public IEnumerable<string> With(string attribute) => Nodes.Concat(cib.Elements("status").Elements("node_state"))
-        .Where(n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
-            .Where(static set => set.Element("rule") is null).Elements("nvpair")
-            .Any(p => p.NameAttribute == attribute && CibBoolean.IsTrue(p.ValueAttribute)))
-        .Select(NameOf);
+        .Where(n => IsSurelyTrue(n.Elements("transient_attributes").Append(n), attribute)).Select(NameOf);
 
     public HashSet<string> Of(string address)
     {
@@ -56,6 +53,20 @@ public sealed class BannedNodes(XElement cib)
     }
 
     public bool IsInStandby(string node) => With("standby").Contains(node);
+
+    /// <summary>The first set without a rule decides, unless a set with a rule ranks above it and disagrees.</summary>
+    private static bool IsSurelyTrue(IEnumerable<XElement> owners, string attribute)
+    {
+        foreach (var pair in owners.Elements("instance_attributes").Pairs().Where(pair => pair.Name == attribute))
+        {
+            if (!CibBoolean.IsTrue(pair.Value) || pair.Set.Element("rule") is null)
+            {
+                return CibBoolean.IsTrue(pair.Value);
+            }
+        }
+
+        return false;
+    }
 
     private static bool IsInMaintenance(XElement cib) =>
         CibBoolean.IsTrue(ClusterProperties.Value(cib, "maintenance-mode"))

@@ -109,9 +109,8 @@ public static class EarlyTakeoverRules
     }
 
     /// <summary>Whether a clone is promotable or globally unique. Any other clone is called plain here.</summary>
-    public static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
-        .Any(static p => p.NameAttribute is "promotable" or "globally-unique"
-            && !CibBoolean.IsFalse(p.ValueAttribute));
+    public static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Pairs()
+        .Any(static p => p.Name is "promotable" or "globally-unique" && !CibBoolean.IsFalse(p.Value));
 
     private static bool IsForbiddenParent(XElement parent, CibPrimitive primitive, bool isBalancer)
     {

@@ -45,8 +45,8 @@ internal static class RouteWithdrawals
     private static bool RestartsOtherNodes(XElement cib, List<CibPrimitive> tied)
     {
         var constraints = cib.Elements("configuration").Elements("constraints");
-        string? byDefault = cib.Elements("configuration").Elements("rsc_defaults").Descendants("nvpair")
-            .FirstOrDefault(static pair => pair.NameAttribute == "interleave")?.Attribute("value")?.Value;
+        string? byDefault = cib.Elements("configuration").Elements("rsc_defaults").Elements("meta_attributes")
+            .ValueOf("interleave");
         var later = from order in constraints.Elements("rsc_order")
                     where (string?)(order.Attribute("kind") ?? order.Attribute("score"))
                         is not ("Optional" or "Serialize" or "0")

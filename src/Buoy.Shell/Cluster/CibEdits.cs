@@ -34,9 +34,8 @@ public sealed class CibEdits(ICibSource source, string client)
             && e.Id == id);
 
     /// <summary>The nvpair of a resource's attribute, or null.</summary>
-    public static XElement? Attribute(CibDocument cib, string rsc, string kind, string name) => Resource(cib,
-        rsc)?.Elements(SetName(kind))
-        .Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
+    public static XElement? Attribute(CibDocument cib, string rsc, string kind, string name) =>
+        Resource(cib, rsc)?.Elements(SetName(kind)).OwnPair(name);
 
     /// <summary>
     /// Returns the members whose own meta attribute would override the resource's, so that a change must include them.
@@ -111,8 +110,8 @@ public sealed class CibEdits(ICibSource source, string client)
         XElement n = Node(cib, node);
         string nodeId = n.Id!;
         string tag = utilization ? "utilization" : "instance_attributes";
-        XElement? pair = n.Elements(tag).Elements("nvpair").FirstOrDefault(p => p.NameAttribute == name);
-        string set = n.Elements(tag).FirstOrDefault()?.Id
+        XElement? pair = n.Elements(tag).OwnPair(name);
+        string set = (pair?.Parent ?? n.Elements(tag).FirstOrDefault())?.Id
             ?? $"nodes-{nodeId}{(utilization ? "-utilization" : "")}";
         string id = pair?.Id ?? $"{set}-{CibDocument.SafeId(name)}";
         var change = new XElement("node", new XAttribute("id", nodeId),
@@ -124,9 +123,7 @@ public sealed class CibEdits(ICibSource source, string client)
     public string? DeleteNodeAttribute(string node, string name, bool utilization = false)
     {
         CibDocument cib = source.Query();
-        XElement? pair = Node(cib, node).Elements(utilization ? "utilization"
-            : "instance_attributes").Elements("nvpair")
-            .FirstOrDefault(p => p.NameAttribute == name);
+        XElement? pair = Node(cib, node).Elements(utilization ? "utilization" : "instance_attributes").OwnPair(name);
         if (pair is null)
         {
             return null;
@@ -152,8 +149,7 @@ public sealed class CibEdits(ICibSource source, string client)
             sets = n.Elements(utilization ? "utilization" : "instance_attributes");
         }
 
-        return sets.Elements("nvpair").FirstOrDefault(p =>
-            p.NameAttribute == name)?.ValueAttribute;
+        return sets.ValueOf(name);
     }
 
     /// <summary>
@@ -205,7 +201,7 @@ public sealed class CibEdits(ICibSource source, string client)
         return true;
     }
 
-    /// <summary>Sets a cluster property in the first set that has it, else in cib-bootstrap-options.</summary>
+    /// <summary>Sets a cluster property in the set whose value counts, else in cib-bootstrap-options.</summary>
     /// <param name="wanted">The id of another set to put it in.</param>
     public void SetProperty(string name, string? value, string section = "crm_config", string? wanted = null)
     {
@@ -213,9 +209,7 @@ public sealed class CibEdits(ICibSource source, string client)
         string tag = section == "crm_config" ? "cluster_property_set" : "meta_attributes";
         string standard = section switch { "rsc_defaults" => "rsc-options", "op_defaults" => "op-options", _ =>
             "cib-bootstrap-options" };
-        XElement? pair = cib.Section(section)?.Elements(tag).Where(s => wanted is null
-            || s.Id == wanted).Elements("nvpair").FirstOrDefault(p =>
-                p.NameAttribute == name);
+        XElement? pair = cib.Section(section)?.Elements(tag).Where(s => wanted is null || s.Id == wanted).OwnPair(name);
         if (value is null)
         {
             if (pair is not null)

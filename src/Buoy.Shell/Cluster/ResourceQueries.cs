@@ -81,8 +81,7 @@ public static class ResourceQueries
 
         return Pair(cib.Section("rsc_defaults")?.Elements("meta_attributes"), name);
 
-        static string? Pair(IEnumerable<XElement>? sets, string name) => sets?.Elements("nvpair")
-            .FirstOrDefault(p => p.NameAttribute == name)?.ValueAttribute;
+        static string? Pair(IEnumerable<XElement>? sets, string name) => sets?.ValueOf(name);
     }
 
     public static string Count(string count) => count == "1000000" ? "INFINITY" : count;

@@ -289,7 +289,6 @@ public static class StatusPrinter
 
         return value is null or "INFINITY" ? "1000000" : value;
 
-        static string? Meta(XElement x) => x.Elements("meta_attributes").Elements("nvpair")
-            .FirstOrDefault(p => p.NameAttribute == "migration-threshold")?.ValueAttribute;
+        static string? Meta(XElement x) => x.Elements("meta_attributes").ValueOf("migration-threshold");
     }
 }

@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Scheduler.Model;
+using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller.Alerts;
 
@@ -29,23 +29,30 @@ internal static class AlertPlan
     /// <summary>
     /// Returns one call for each recipient of each matching alert. An alert without recipients gets one call.
     /// </summary>
-    /// <param name="configuration">The CIB's <c>configuration</c>.</param>
+    /// <param name="now">The time for the rules in the sets of attributes.</param>
     /// <param name="attribute">The attribute's name, for an attribute alert.</param>
-    public static IEnumerable<AlertCall> Calls(XElement configuration, AlertKind kind, string? attribute = null)
+    public static IEnumerable<AlertCall> Calls(
+        XElement cib, DateTimeOffset now, AlertKind kind, string? attribute = null)
     {
-        foreach (var alert in configuration.Elements("alerts").Elements("alert").Where(a => Wants(a, kind, attribute)))
+        var alerts = cib.Elements("configuration").Elements("alerts").Elements("alert");
+        foreach (var alert in alerts.Where(a => Wants(a, kind, attribute)))
         {
             var recipients = alert.Elements("recipient").ToList();
             if (recipients.Count == 0)
             {
-                yield return Call(alert, null);
+                yield return Call(alert, null, Pairs);
             }
 
             foreach (var recipient in recipients)
             {
-                yield return Call(alert, recipient);
+                yield return Call(alert, recipient, Pairs);
             }
         }
+
+        IEnumerable<(string Name, string Value)> Pairs(XElement owner, string sets) =>
+            from pair in owner.Elements(sets).Where(set => RuleQuery.Applies(cib, set.Resolved, now)).Pairs()
+            where pair.Name.Length > 0
+            select (pair.Name, pair.Value ?? "");
     }
 
     private static bool Wants(XElement alert, AlertKind kind, string? attribute)
@@ -70,13 +77,14 @@ internal static class AlertPlan
             && (!some.HasElements || some.Elements("attribute").Any(a => a.NameAttribute == attribute));
     }
 
-    private static AlertCall Call(XElement alert, XElement? recipient)
+    private static AlertCall Call(
+        XElement alert, XElement? recipient, Func<XElement, string, IEnumerable<(string Name, string Value)>> pairs)
     {
         XElement[] sources = recipient is null ? [alert] : [recipient, alert];
-        string? Meta(string name) => sources.SelectMany(s => Pairs(s, "meta_attributes"))
+        string? Meta(string name) => sources.SelectMany(s => pairs(s, "meta_attributes"))
             .Where(p => p.Name == name).Select(p => p.Value).FirstOrDefault();
         var environment = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (name, value) in sources.SelectMany(s => Pairs(s, "instance_attributes")))
+        foreach (var (name, value) in sources.SelectMany(s => pairs(s, "instance_attributes")))
         {
             environment.TryAdd(name, value);
         }
@@ -92,8 +100,4 @@ internal static class AlertPlan
         string timestampFormat = Meta("timestamp-format") is { Length: > 0 } format ? format : DefaultFormat;
         return new AlertCall(id, path, timeoutMs, timestampFormat, environment);
     }
-
-    private static IEnumerable<(string Name, string Value)> Pairs(XElement e, string sets) => e.Elements(sets)
-        .Elements("nvpair").Select(p => (p.NameAttribute ?? "", p.ValueAttribute ?? ""))
-        .Where(p => p.Item1.Length > 0);
 }

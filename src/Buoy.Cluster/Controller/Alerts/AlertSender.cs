@@ -20,7 +20,7 @@ internal sealed class AlertSender(ControllerContext context)
     /// <param name="values">CRM_alert_NAME and its value.</param>
     private void Notify(AlertKind kind, string? attribute, params ReadOnlySpan<(string Name, string Value)> values)
     {
-        AlertCall[] calls = [.. AlertPlan.Calls(context.Cib.Configuration, kind, attribute)];
+        AlertCall[] calls = [.. AlertPlan.Calls(context.Cib.Root, context.Now.Wall, kind, attribute)];
         if (calls.Length == 0)
         {
             return;
