@@ -18,6 +18,11 @@ public sealed class BalancerContext
     /// <summary>Raised when <see cref="Probes"/> may have changed.</summary>
     internal event Action? ProbesChanged;
 
+    internal event Action<Frame>? ClockChanged;
+
+    /// <summary>What <see cref="ShareClock"/> has sent last.</summary>
+    internal long? ClockBaseMs { get; private set; }
+
     /// <summary>
     /// Returns the probes' flows, as the same object until they change. Returns null while they are unknown; a process
     /// then keeps the ones it has.
@@ -116,6 +121,18 @@ public sealed class BalancerContext
             .. Balancer.ReloadWarnings.OfState(Hub[NameOf(resource)], held),
             .. Balancer.ReloadWarnings.OfReturningServers(running, output, held),
         ];
+    }
+
+    /// <summary>Gives the processes the cluster's time, if it has moved against the monotonic clock.</summary>
+    /// <param name="baseMs">See <see cref="ClientHolds.ClockFrame"/>.</param>
+    public void ShareClock(long baseMs)
+    {
+        const int PrecisionMs = 200;
+        if (ClockBaseMs is not { } shared || Math.Abs(baseMs - shared) > PrecisionMs)
+        {
+            ClockBaseMs = baseMs;
+            ClockChanged?.Invoke(ClientHolds.ClockFrame(baseMs));
+        }
     }
 
     /// <summary>Sends <see cref="Probes"/> to each process whose copy is out of date.</summary>

@@ -37,6 +37,7 @@ internal sealed class BalancerLinks : IDisposable
         _hub.Changed += OnHubChanged;
         _roster.Changed += OnRosterChanged;
         _shared.ProbesChanged += OnProbesChanged;
+        _shared.ClockChanged += SendHoldToAll;
     }
 
     /// <summary>Called when the balancer was reloaded on another node.</summary>
@@ -143,6 +144,7 @@ internal sealed class BalancerLinks : IDisposable
         _hub.Changed -= OnHubChanged;
         _roster.Changed -= OnRosterChanged;
         _shared.ProbesChanged -= OnProbesChanged;
+        _shared.ClockChanged -= SendHoldToAll;
         _comparison?.Cancel();
         _current?.Frames.Dispose();
         _next?.Frames.Dispose();
@@ -183,6 +185,11 @@ internal sealed class BalancerLinks : IDisposable
             Changed();
         };
         SendProbes(link);
+        if (_shared.ClockBaseMs is { } baseMs)
+        {
+            SendHold(link, ClientHolds.ClockFrame(baseMs));
+        }
+
         foreach (var hold in ClientHolds.EntriesIn(_hub))
         {
             SendHold(link, hold);
@@ -222,6 +229,14 @@ internal sealed class BalancerLinks : IDisposable
         {
             link.Frames.Send(entry with { Kind = FrameKind.Hold, Stamp = ++link.Process.HoldsSent });
         }
+    }
+
+    private void SendHoldToAll(Frame frame)
+    {
+        // A process that was replaced still serves its connections.
+        SendHold(_current, frame);
+        SendHold(_next, frame);
+        _replaced.ToList().ForEach(link => SendHold(link, frame));
     }
 
     private void SendRoles(Link? link)
@@ -355,10 +370,7 @@ internal sealed class BalancerLinks : IDisposable
     {
         if (ClientHolds.IsEntry(frame))
         {
-            // A process that was replaced still serves its connections.
-            SendHold(_current, frame);
-            SendHold(_next, frame);
-            _replaced.ToList().ForEach(link => SendHold(link, frame));
+            SendHoldToAll(frame);
             return;
         }
 

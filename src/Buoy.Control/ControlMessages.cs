@@ -287,6 +287,9 @@ public sealed record MembershipReport
     /// <summary>Null if this daemon can keep no pauses and blocks.</summary>
     public HoldsReport? Holds { get; init; }
 
+    /// <summary>The members whose clocks disagree with the cluster's time.</summary>
+    public IReadOnlyList<ClockDeviation>? Clocks { get; init; }
+
     /// <summary>The hosts whose ring datagrams were dropped in the last few seconds.</summary>
     public IReadOnlyList<RefusedSender>? Refused { get; init; }
 
@@ -404,6 +407,10 @@ public sealed record MemberReport(uint NodeId, string Name, int Votes, bool Pres
         }
     }
 }
+
+/// <param name="AheadSeconds">Negative if the node's clock is behind.</param>
+/// <param name="Reference">The node whose clock counts.</param>
+public sealed record ClockDeviation(string Node, double AheadSeconds, string Reference);
 
 /// <summary>One link of the local node and what is known of each peer on it.</summary>
 public sealed record LinkReport(int LinkId, string Transport, string Address, IReadOnlyList<LinkPeerReport> Peers);

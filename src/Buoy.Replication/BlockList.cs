@@ -52,6 +52,7 @@ public sealed class BlockList
     public long NextEnd(long now) => _buckets.Min(bucket => bucket.NextEnd(now));
 
     /// <summary>Returns the entries with which a node blocks networks, or with an end of 0 unblocks them.</summary>
+    /// <param name="now">The node's records that are of no use after this time are dropped.</param>
     public List<Frame> Change(uint node, IEnumerable<ClientNetwork> networks, uint until, long now, Func<long> stamp)
     {
         List<Frame> entries = [];
@@ -60,6 +61,26 @@ public sealed class BlockList
             long at = stamp();
             var records = _buckets[same.Key].With($"{node}", same, at, until, now);
             entries.Add(new(FrameKind.Entry, Journal.KeyOf(KeyPart, $"{same.Key}", $"{node}"), at, Write(records)));
+        }
+
+        return entries;
+    }
+
+    /// <summary>
+    /// Returns the entries with which a node moves the ends of its blocks, after the clock that set them has jumped.
+    /// The records keep their stamps, so a later command on any node still overrides them.
+    /// </summary>
+    /// <param name="from">The stamp of the first block to move.</param>
+    public List<Frame> Shift(uint node, long from, long seconds, Func<long> stamp)
+    {
+        List<Frame> entries = [];
+        foreach (var (number, bucket) in _buckets.Index())
+        {
+            if (bucket.Shifted($"{node}", from, seconds) is { } records)
+            {
+                string key = Journal.KeyOf(KeyPart, $"{number}", $"{node}");
+                entries.Add(new(FrameKind.Entry, key, stamp(), Write(records)));
+            }
         }
 
         return entries;
@@ -140,6 +161,23 @@ public sealed class BlockList
             }
 
             return [.. own.Values.Where(record => record.KeptUntil > now)];
+        }
+
+        /// <summary>Returns a node's records with the moved ends, or null if none has moved.</summary>
+        public List<BlockRecord>? Shifted(string node, long from, long seconds)
+        {
+            var own = _byNode.GetValueOrDefault(node, []);
+            var latest = Latest();
+
+            // A record that is overridden stays as it is, or it could outlast the one that overrides it.
+            bool Moves(BlockRecord r) => r.Stamp >= from && r.Until > 0 && latest[r.Network].Stamp == r.Stamp;
+            BlockRecord Move(BlockRecord record)
+            {
+                uint until = (uint)Math.Clamp(record.Until + seconds, 1, uint.MaxValue);
+                return record with { Until = until, KeptUntil = Math.Max(until, record.KeptUntil) };
+            }
+
+            return own.Any(Moves) ? [.. own.Select(record => Moves(record) ? Move(record) : record)] : null;
         }
 
         private Dictionary<ClientNetwork, BlockRecord> Latest()

@@ -34,6 +34,27 @@ public sealed class BlockListTests
         Assert.False(set.Contains(ClientNetwork.NumberOf(IPAddress.Parse(outside))));
     }
 
+    [Theory]
+    [InlineData(7200)]
+    [InlineData(-7200)]
+    public void Shift_MovesOnlyTheNodesOwnLaterBlocksThatStillCount(long seconds)
+    {
+        const uint Until = 100_000;
+        var list = new BlockList();
+        long stamp = 0;
+        void Put(uint node, string network, uint until) =>
+            list.Change(node, [ClientNetwork.Parse(network)], until, 0, () => ++stamp).ForEach(list.Take);
+        Put(1, "192.0.2.1", Until);
+        long from = stamp + 1;
+        Put(1, "192.0.2.2", Until);
+        Put(2, "192.0.2.3", Until);
+        Put(1, "192.0.2.4", Until);
+        Put(2, "192.0.2.4", 0);
+        list.Shift(1, from, seconds, () => ++stamp).ForEach(list.Take);
+        Assert.Equal([$"192.0.2.1 {Until}", $"192.0.2.2 {Until + seconds}", $"192.0.2.3 {Until}"],
+            list.Active(1).Select(static block => $"{block.Network} {block.Until}").Order(StringComparer.Ordinal));
+    }
+
     /// <summary>A record that is dropped too early lets an older block of another node come back.</summary>
     [Fact]
     public void LastCommand_DecidesOnEveryNode_WhileOldRecordsAreDropped()

@@ -60,6 +60,9 @@ public enum RingMessageKind : byte
     /// <summary>The recipients of alerts, what they have got, and which nodes reach them.</summary>
     Alerts = 34,
 
+    /// <summary>Requests for the members' clocks, and the responses.</summary>
+    Clocks = 35,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }
@@ -68,9 +71,11 @@ public enum RingMessageKind : byte
 /// A message may come behind a prefix that makes a daemon skip an unknown kind silently, and not log it as dropped. The
 /// prefix reads as a process group's message with an impossible name length.
 /// </summary>
-internal static class OptionalMessage
+public static class OptionalMessage
 {
     private static ReadOnlySpan<byte> Prefix => [(byte)RingMessageKind.Services, 0xFF, 0, 0, 0, 0, 0xFF];
+
+    public static byte[] Wrap(ReadOnlySpan<byte> message) => [.. Prefix, .. message];
 
     /// <summary>Removes the prefix. A message of an unknown kind keeps it, and so is skipped.</summary>
     public static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> message)

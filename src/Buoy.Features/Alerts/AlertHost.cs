@@ -4,6 +4,8 @@ using System.Text.Json;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
+using Buoy.Features.Clocks;
+using Buoy.Features.Clocks.Agreement;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Tls.Sharing;
@@ -36,14 +38,21 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
     private readonly AlertStore _store;
     private readonly AlertPlanner _planner;
     private readonly AlertCourier _courier;
+    private readonly ClockHost _clock;
     private readonly Lock _posting = new();
+
+    /// <summary>The mute and the recipients that this node has dated by a clock that may still be corrected.</summary>
+    private readonly List<SharedSecret> _unsettled = [];
     private IReadOnlyList<SenderState> _published = [];
     private EventLoop.LoopTimer? _timer;
     private bool _isSampling, _hasView, _hasWithheld, _isDisposed;
 
     /// <param name="sampleStatus">Gets the status, or null. It is called on a thread that may wait.</param>
-    public AlertHost(DaemonContext daemon, Func<StatusSample?> sampleStatus)
+    public AlertHost(DaemonContext daemon, ClockHost clock, Func<StatusSample?> sampleStatus)
     {
+        _clock = clock;
+        clock.Jumped += MoveTimes;
+        clock.Ticked += ForgetSettled;
         _loop = daemon.Loop;
         _engine = daemon.Engine;
         _daemon = daemon;
@@ -60,7 +69,7 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
         _planner.OnBook(_store.Read());
     }
 
-    private static AlertTime Now => new(EventLoop.Now, DateTimeOffset.UtcNow.ToUnixTimeSeconds());
+    private AlertTime Now => new(EventLoop.Now, _clock.Current.Seconds) { OtherClocks = _clock.Current.RecentReadings };
 
     public RingMessageKind? Kind => RingMessageKind.Alerts;
 
@@ -129,6 +138,7 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
         }
 
         changes.ForEach(Put);
+        _unsettled.AddRange(changes);
         Save(Respond);
 
         void Respond(string? problem)
@@ -224,6 +234,29 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
 
         changes.Add(_store.Add(recipient));
         return null;
+    }
+
+    /// <summary>A mute keeps its length, and the hour's messages their age, although the clock has jumped.</summary>
+    private void MoveTimes(long seconds)
+    {
+        _planner.OnJump(seconds);
+        var moved = _unsettled.Select(secret => _store.Shift(secret, seconds)).OfType<SharedSecret>().ToList();
+        _unsettled.Clear();
+        _unsettled.AddRange(moved);
+        moved.AddRange(_store.ShiftRecords(_engine.LocalNodeId, seconds));
+        if (moved.Count > 0)
+        {
+            moved.ForEach(Put);
+            Save(static _ => { });
+        }
+    }
+
+    private void ForgetSettled(ClusterClock clock)
+    {
+        if (clock.IsSettled)
+        {
+            _unsettled.Clear();
+        }
     }
 
     private void Put(SharedSecret secret)

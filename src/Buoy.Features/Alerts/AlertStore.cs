@@ -80,6 +80,38 @@ public sealed class AlertStore
     public SharedSecret Record(uint node, DeliveryRecord record) => Next(
         $"{RecordPrefix}{record.Recipient}:{node}", JsonSerializer.Serialize(record, AlertJson.Default.DeliveryRecord));
 
+    /// <summary>
+    /// Returns a mute or a recipient with its time moved, or null if it was replaced or has no time. The version is the
+    /// earliest possible, so it overrides no command that another node has got since.
+    /// </summary>
+    public SharedSecret? Shift(SharedSecret secret, long seconds)
+    {
+        if (_secrets[secret.Name] != secret)
+        {
+            return null;
+        }
+
+        if (RecipientOf(secret) is { } recipient)
+        {
+            var moved = recipient with { AddedAt = recipient.AddedAt + seconds };
+            return With(JsonSerializer.Serialize(moved, AlertJson.Default.AlertRecipient));
+        }
+
+        bool isMute = long.TryParse(secret.Text, CultureInfo.InvariantCulture, out long until);
+        return isMute ? With((until + seconds).ToString(CultureInfo.InvariantCulture)) : null;
+
+        SharedSecret With(string text) => new(secret.Name, secret.Version + 1, long.MaxValue, text);
+    }
+
+    /// <summary>Returns a node's records with the times of their messages moved.</summary>
+    public List<SharedSecret> ShiftRecords(uint node, long seconds) =>
+    [
+        .. from entry in Read().Records
+           where entry.Node == node
+           let sent = entry.Record.Sent.Select(alert => alert with { At = alert.At + seconds })
+           select Record(node, entry.Record with { Sent = [.. sent] }),
+    ];
+
     /// <summary>Returns false if the secret is no news.</summary>
     public bool Take(SharedSecret secret) => _secrets.Take(secret, DateTimeOffset.UtcNow);
 

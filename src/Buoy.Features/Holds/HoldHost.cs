@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Text;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
+using Buoy.Features.Clocks;
+using Buoy.Features.Clocks.Agreement;
 using Buoy.Replication;
 
 namespace Buoy.Features.Holds;
@@ -16,6 +18,7 @@ internal sealed class HoldHost : IDaemonPart
 
     private readonly DaemonContext _daemon;
     private readonly ReplicaHub _hub;
+    private readonly ClockHost _clock;
     private readonly BlockList _blocks = new();
     private readonly SortedDictionary<string, SitePause> _pauses = new(StringComparer.Ordinal);
 
@@ -25,9 +28,18 @@ internal sealed class HoldHost : IDaemonPart
     /// <summary>The report is read several times a second, and its list takes a pass over all blocks.</summary>
     private (List<BlockedNetwork> Blocks, int Count)? _latest;
 
+    /// <summary>The stamp of the first block that this node has dated by a clock that may still be corrected.</summary>
+    private long? _firstUnsettled;
+
+    /// <summary>The same for pauses: their keys, and the stamps of this node's entries.</summary>
+    private readonly Dictionary<string, long> _unsettledPauses = [];
+
     /// <param name="hub">Its journal must have been read from the disk.</param>
-    public HoldHost(DaemonContext daemon, ReplicaHub hub)
+    public HoldHost(DaemonContext daemon, ReplicaHub hub, ClockHost clock)
     {
+        _clock = clock;
+        clock.Jumped += MoveEnds;
+        clock.Ticked += ForgetSettled;
         _daemon = daemon;
         _hub = hub;
         ClientHolds.EntriesIn(hub).ToList().ForEach(Take);
@@ -40,11 +52,11 @@ internal sealed class HoldHost : IDaemonPart
         };
     }
 
-    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+    private long Now => _clock.Current.Seconds;
 
     private Journal Stored => _hub[ReplicaHub.ClusterScope];
 
-    private List<PausedSite> Paused => [.. _sites.Where(static site => !(site.Until <= DateTimeOffset.UtcNow))];
+    private List<PausedSite> Paused => [.. _sites.Where(site => !(site.Until <= _clock.Time))];
 
     /// <summary>Any thread may call it.</summary>
     public bool Pauses(Probe probe) => _sites.Length > 0 && new HoldsReport(Paused, 0, []).Pauses(probe);
@@ -101,7 +113,7 @@ internal sealed class HoldHost : IDaemonPart
     private static uint Number(ControlRequest request, string name) =>
         uint.Parse(Argument(request, name), CultureInfo.InvariantCulture);
 
-    private static uint EndOf(ControlRequest request) =>
+    private uint EndOf(ControlRequest request) =>
         (uint)(Now + Math.Min(Number(request, "seconds"), HoldInput.MaxSeconds));
 
     private void Take(Frame entry)
@@ -120,6 +132,35 @@ internal sealed class HoldHost : IDaemonPart
         }
 
         _sites = [.. _pauses.Values.Select(Describe)];
+    }
+
+    /// <summary>What was to last an hour still does so, although the clock has jumped since the command.</summary>
+    private void MoveEnds(long seconds)
+    {
+        _latest = null;
+        if (_firstUnsettled is { } first)
+        {
+            _blocks.Shift(_hub.Self, first, seconds, NextStamp).ForEach(_hub.Publish);
+        }
+
+        foreach (var (key, stamp) in _unsettledPauses.ToList())
+        {
+            if (Stored[key]?.Stamp == stamp && _pauses.GetValueOrDefault(key) is { Until: { } until } pause)
+            {
+                // The earliest possible stamp overrides no command that another node has got since.
+                _unsettledPauses[key] = stamp + 1;
+                _hub.Publish(new(FrameKind.Entry, key, stamp + 1, (pause with { Until = until + seconds }).ToBytes()));
+            }
+        }
+    }
+
+    private void ForgetSettled(ClusterClock clock)
+    {
+        if (clock.IsSettled)
+        {
+            _firstUnsettled = null;
+            _unsettledPauses.Clear();
+        }
     }
 
     private long NextStamp() => Stored.NextStamp(DateTimeOffset.UtcNow);
@@ -141,9 +182,12 @@ internal sealed class HoldHost : IDaemonPart
         byte[] body = request.Command == HoldCommand.Pause ? Pause(name, request).ToBytes() : [];
 
         // The earliest possible stamp drops the page of an ended pause, and no pause that another node has made since.
-        var ended = _pauses.Where(static pause => !pause.Value.Holds(Now))
+        long past = _clock.Current.SurelyPast;
+        var ended = _pauses.Where(pause => !pause.Value.Holds(past))
             .Select(pause => new Frame(FrameKind.Entry, pause.Key, Stored[pause.Key]!.Stamp + 1));
-        return [.. ended, new(FrameKind.Entry, SitePause.KeyOf(name), NextStamp(), body)];
+        var entry = new Frame(FrameKind.Entry, SitePause.KeyOf(name), NextStamp(), body);
+        _unsettledPauses[entry.Key] = entry.Stamp;
+        return [.. ended, entry];
     }
 
     private SitePause Pause(string name, ControlRequest request)
@@ -165,7 +209,9 @@ internal sealed class HoldHost : IDaemonPart
     {
         var networks = (request.Body ?? "").Split('\n').Select(ClientNetwork.Parse).ToList();
         uint until = Number(request, "seconds") == 0 ? 0 : EndOf(request);
-        return _blocks.Change(_hub.Self, networks, until, Now, NextStamp);
+        long past = _clock.Current.SurelyPast;
+        _firstUnsettled ??= NextStamp();
+        return _blocks.Change(_hub.Self, networks, until, past, NextStamp);
     }
 
     /// <summary>One bucket at a time, because the text of all blocks would hold up the loop.</summary>

@@ -31,6 +31,9 @@ public enum Reason
     /// <summary>No node can deliver an alert to one of the recipients.</summary>
     AlertFails,
 
+    /// <summary>The clocks of two nodes differ by more than a few seconds.</summary>
+    ClocksDiffer,
+
     // Floating IPs.
 
     /// <summary>No floating IP is configured.</summary>

@@ -133,6 +133,7 @@ public sealed class Verdict
             .. _o.Probes.Problems,
             .. new RevisionFindings(_o).Problems,
             .. AlertFindings.Of(_o.Facts.Membership.Alerts),
+            .. ClockFindings.Of(_o.Facts.Membership.Clocks),
         ];
         if (!HasAddresses)
         {

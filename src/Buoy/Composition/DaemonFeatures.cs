@@ -8,6 +8,7 @@ using Buoy.Features.Acme;
 using Buoy.Features.Alerts;
 using Buoy.Features.Apply;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Clocks;
 using Buoy.Features.Draining;
 using Buoy.Features.Evidence;
 using Buoy.Features.Holds;
@@ -47,8 +48,13 @@ internal sealed record DaemonFeatures(
         var sharing = loop.Try(FaultReport.Files,
             () => new SharingHost(daemon, Balancers, new DaemonTrials(daemon.Call), Writable, Pod.GetsFilesAtStart));
 
+        // The balancers get a new time before the ends that move with it.
+        var clocks = new ClockHost(daemon);
+        clocks.Jumped += _ => Balancers.ShareClock(clocks.Current.BaseMs);
+        clocks.Ticked += clock => Balancers.ShareClock(clock.BaseMs);
+
         // Only the sharing reads the journal from the disk, and writes it there.
-        var holds = sharing is null ? null : new HoldHost(daemon, Balancers.Hub);
+        var holds = sharing is null ? null : new HoldHost(daemon, Balancers.Hub, clocks);
         var nodeAddresses = new NodeAddresses(daemon.Engine, daemon.ReportedAddresses);
         var probes = new ProbeHost(loop, daemon.Engine.LocalNodeId, daemon.Controller, daemon.Send, daemon.Logger)
         {
@@ -68,7 +74,7 @@ internal sealed record DaemonFeatures(
         Balancers.Counted = clients.OnCounts;
         traffic.Failing = clients.Failing;
         var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);
-        var alerts = new AlertHost(daemon, () => StatusSampler.Sample(daemon.Call));
+        var alerts = new AlertHost(daemon, clocks, () => StatusSampler.Sample(daemon.Call));
         var removal = new RemovalHost(daemon);
         var relay = new ProbeRelay(loop, daemon.Engine.LocalNodeId, ServeRelayed, daemon.Send, daemon.Respond);
         var reload = new ReloadHost(loop, daemon.Engine, daemon.Executor, daemon.Send, daemon.Respond,
@@ -85,7 +91,7 @@ internal sealed record DaemonFeatures(
         // behind its records.
         return
         [
-            acme, quic, replica, sharing, holds, reload, traffic, history, evidence, probes, alerts, relay,
+            acme, quic, replica, sharing, clocks, holds, reload, traffic, history, evidence, probes, alerts, relay,
             new DrainHost(daemon), removal, protection,
         ];
 

@@ -42,7 +42,13 @@ internal sealed class AlertCluster
 
     public AlertReport Report => _planners[_partitions[0][0]].Report(static node => $"lb{node}")!;
 
-    private AlertTime Now => new(Seconds * 1000, Epoch + Seconds);
+    /// <summary>By how much the clock of one member is ahead of the cluster's time.</summary>
+    public long OtherClockError { get; set; }
+
+    private long Error { get; set; }
+
+    private AlertTime Now =>
+        new(Seconds * 1000, Epoch + Seconds + Error) { OtherClocks = [Epoch + Seconds + Error + OtherClockError] };
 
     /// <param name="marks">Reasons and "critical", separated by spaces.</param>
     public static StatusSample Status(string marks)
@@ -84,8 +90,16 @@ internal sealed class AlertCluster
 
     public void Mute(long seconds) => Change([.. _planners.Keys], b => b with { MutedUntil = Now.Seconds + seconds });
 
-    public void Crash() =>
-        Incidents.Add(new($"crash {Incidents.Count}", DateTimeOffset.FromUnixTimeSeconds(Now.Seconds), "a crash"));
+    public void Crash() => Incidents.Add(
+        new($"crash {Incidents.Count}", DateTimeOffset.FromUnixTimeSeconds(Now.Seconds + OtherClockError), "a crash"));
+
+    /// <summary>The cluster's time jumps.</summary>
+    public AlertCluster Jump(long seconds)
+    {
+        Error += seconds;
+        _planners.Values.ToList().ForEach(planner => planner.OnJump(seconds));
+        return this;
+    }
 
     public AlertCluster Run(string marks, int seconds)
     {

@@ -58,6 +58,32 @@ public sealed class AlertPlannerTests
         Assert.Empty(_cluster.Run("", 120).Got);
     }
 
+    [Theory]
+    [InlineData(-2 * Hour)]
+    [InlineData(-48 * Hour)]
+    public void Crash_ThatAWrongClockHasDated_IsSent(int error)
+    {
+        _cluster.OtherClockError = error;
+        _cluster.Run("", 60).Crash();
+        Assert.Single(Assert.Single(_cluster.Run("", 120).Got).Delivery.Incidents);
+    }
+
+    [Fact]
+    public void Crash_WhileAllClocksAreBehind_IsSentAfterTheirCorrection()
+    {
+        _cluster.Run("", 60).Jump(-2 * Hour).Crash();
+        Assert.Single(Assert.Single(_cluster.Run("", 10).Jump(2 * Hour).Run("", 120).Got).Delivery.Incidents);
+    }
+
+    [Fact]
+    public void Crash_DuringAMute_IsNotSentForAClockThatIsAhead()
+    {
+        _cluster.OtherClockError = 2 * Hour;
+        _cluster.Mute(600);
+        _cluster.Crash();
+        Assert.Empty(_cluster.Run("", 3 * Hour).Got);
+    }
+
     [Fact]
     public void Outage_PassesTheLimitThatWarningsHaveReached()
     {

@@ -5,8 +5,9 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Keeps the <see cref="ClientGate"/> as the daemon's entries and the clock say. Blocks end here by their time, so
-/// they also end in a balancer without a daemon. Control thread only.
+/// Keeps the <see cref="ClientGate"/> as the daemon's entries and the cluster's time say. Blocks end here by their
+/// time, so they also end in a balancer without a daemon. What has ended is kept, because the time may be set back.
+/// Control thread only.
 /// </summary>
 /// <param name="confirm">Tells the daemon up to which frame the shards obey.</param>
 internal sealed class GateKeeper(EventLoop loop, ControlPlane plane, Action<long> confirm)
@@ -17,13 +18,24 @@ internal sealed class GateKeeper(EventLoop loop, ControlPlane plane, Action<long
     private readonly BlockList _blocks = new();
     private readonly Dictionary<string, SitePause> _pauses = [];
     private long _taken, _confirmed, _nextEnd = long.MaxValue;
+    private int _pausesInForce;
     private bool _haveBlocksChanged, _isDue;
 
-    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+    /// <summary>
+    /// The cluster's time is this plus the monotonic clock, so a jump of the node's clock ends nothing.
+    /// </summary>
+    private long _baseMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Environment.TickCount64;
+
+    private long Now => (_baseMs + Environment.TickCount64) / 1000;
 
     public void Take(Frame hold)
     {
-        if (!ClientHolds.IsPause(hold))
+        if (ClientHolds.ClockIn(hold) is { } baseMs)
+        {
+            _baseMs = baseMs;
+            _haveBlocksChanged = true;
+        }
+        else if (!ClientHolds.IsPause(hold))
         {
             _blocks.Take(hold);
             _haveBlocksChanged = true;
@@ -51,7 +63,7 @@ internal sealed class GateKeeper(EventLoop loop, ControlPlane plane, Action<long
     {
         long now = Now;
         _haveBlocksChanged |= now >= _nextEnd;
-        if (_haveBlocksChanged || _pauses.Values.Any(pause => !pause.Holds(now)))
+        if (_haveBlocksChanged || _pauses.Values.Count(pause => pause.Holds(now)) != _pausesInForce)
         {
             Publish();
         }
@@ -77,12 +89,9 @@ internal sealed class GateKeeper(EventLoop loop, ControlPlane plane, Action<long
     private void PublishPauses()
     {
         long now = Now;
-        foreach (string ended in _pauses.Where(p => !p.Value.Holds(now)).Select(static p => p.Key).ToList())
-        {
-            _pauses.Remove(ended);
-        }
-
-        if (_pauses.Count == 0)
+        List<SitePause> inForce = [.. _pauses.Values.Where(pause => pause.Holds(now))];
+        _pausesInForce = inForce.Count;
+        if (inForce.Count == 0)
         {
             plane.State.Gate.Paused = null;
             return;
@@ -90,10 +99,10 @@ internal sealed class GateKeeper(EventLoop loop, ControlPlane plane, Action<long
 
         if (plane.State.Traffic is { } tallies)
         {
-            tallies.Sites = tallies.Sites.With(_pauses.Values.Select(static pause => pause.Name));
+            tallies.Sites = tallies.Sites.With(inForce.Select(static pause => pause.Name));
         }
 
-        plane.State.Gate.Paused = new(_pauses.Values);
+        plane.State.Gate.Paused = new(inForce);
     }
 
     private void PublishBlocks()

@@ -4,8 +4,12 @@ using Buoy.Service.Verdicts;
 namespace Buoy.Features.Alerts.Planning;
 
 /// <param name="Ms">The monotonic clock, which times all waits.</param>
-/// <param name="Seconds">Since 1970, for what is stored or compared between nodes.</param>
-public readonly record struct AlertTime(long Ms, long Seconds);
+/// <param name="Seconds">The cluster's time since 1970, for what is stored or compared between nodes.</param>
+public readonly record struct AlertTime(long Ms, long Seconds)
+{
+    /// <summary>What the other clocks show that may have dated an incident lately.</summary>
+    public IReadOnlyList<long>? OtherClocks { get; init; }
+}
 
 /// <summary>A message that is to be delivered, or the call of a heartbeat.</summary>
 public sealed record AlertDelivery(AlertRecipient Recipient, StatusSample Status, IReadOnlyList<Incident> Incidents)
@@ -33,13 +37,18 @@ public sealed class AlertPlanner(uint self)
     /// <summary>An incident waits this long at most for a status that does not settle.</summary>
     private const long IncidentWaitMs = 45_000;
 
+    /// <summary>
+    /// An incident is in a sample within this time, so the clock that has dated it shows little more.
+    /// </summary>
+    private const long FreshSeconds = 120;
+
     private const long FirstRetryMs = 10_000, MaxRetryMs = 300_000;
     private const long HourSeconds = 3600, IncidentSeconds = 86_400;
 
     private readonly Dictionary<uint, NodeAlerts> _others = [];
     private readonly Dictionary<string, Attempts> _attempts = [];
     private StatusWatch _watch = new();
-    private Dictionary<string, long> _incidentSeenAt = [];
+    private Dictionary<string, Sighting> _sightings = [];
     private IReadOnlyList<uint> _members = [];
     private long _quietUntil;
 
@@ -91,8 +100,8 @@ public sealed class AlertPlanner(uint self)
         }
 
         _watch.Note(status.Marks, now.Ms);
-        _incidentSeenAt = status.Incidents.DistinctBy(static incident => incident.Key).ToDictionary(
-            static incident => incident.Key, incident => _incidentSeenAt.GetValueOrDefault(incident.Key, now.Ms));
+        _sightings = status.Incidents.DistinctBy(static incident => incident.Key).ToDictionary(
+            static incident => incident.Key, i => _sightings.GetValueOrDefault(i.Key) ?? Sight(i, now));
         foreach (var recipient in Book.Recipients)
         {
             var attempts = _attempts[recipient.Id];
@@ -132,12 +141,29 @@ public sealed class AlertPlanner(uint self)
 
         var own = Book.Records.Where(entry => entry.Node == self && entry.Record.Recipient == id);
         var sent = own.SelectMany(static entry => entry.Record.Sent).Where(alert => IsInHour(alert, now));
-        var incidents = delivery.Status.Incidents.Where(incident => IsRecent(incident, now));
+
+        // An incident that only seems old, to a clock that is ahead, must not be sent again after the correction.
+        var told = Told(id);
+        var incidents = delivery.Status.Incidents.Where(i => IsRecent(i, now) || told.Contains(i.Key));
 
         // The serial follows the clock, so that the later one of two partitions' messages counts as the last.
         long serial = Math.Max(now.Seconds, (Book.LastOf(id)?.Serial ?? 0) + 1);
         return new(id, serial, delivery.Status.Marks, [.. incidents.Select(static incident => incident.Key)],
             [.. sent, new SentAlert(now.Seconds, IsCritical(delivery.Status))]);
+    }
+
+    /// <summary>The cluster's time has jumped, so what this node has dated by it moves too.</summary>
+    public void OnJump(long seconds)
+    {
+        foreach (var attempts in _attempts.Values)
+        {
+            attempts.Shift(seconds);
+        }
+
+        foreach (var sighting in _sightings.Values.Where(static sighting => sighting.IsFresh))
+        {
+            sighting.At += seconds;
+        }
     }
 
     /// <summary>The samples stop, so nothing is known of the time until the next one.</summary>
@@ -186,8 +212,28 @@ public sealed class AlertPlanner(uint self)
     /// <summary>The next hour counts too, because a clock may have been set back.</summary>
     private static bool IsInHour(SentAlert alert, AlertTime now) => Math.Abs(now.Seconds - alert.At) <= HourSeconds;
 
-    private static bool IsRecent(Incident incident, AlertTime now) =>
-        now.Seconds - incident.At.ToUnixTimeSeconds() < IncidentSeconds;
+    /// <summary>
+    /// An incident has the time of the node that recorded it. A new one is converted to the cluster's.
+    /// </summary>
+    private static Sighting Sight(Incident incident, AlertTime now)
+    {
+        long at = incident.At.ToUnixTimeSeconds();
+        long[] clocks = [now.Seconds, .. now.OtherClocks ?? []];
+        foreach (long clock in clocks.Where(clock => Math.Abs(clock - at) <= FreshSeconds))
+        {
+            return new(now.Ms, IsFresh: true) { At = at + now.Seconds - clock };
+        }
+
+        return new(now.Ms, IsFresh: false) { At = at };
+    }
+
+    private long TimeOf(Incident incident) =>
+        _sightings.GetValueOrDefault(incident.Key)?.At ?? incident.At.ToUnixTimeSeconds();
+
+    private bool IsRecent(Incident incident, AlertTime now) => now.Seconds - TimeOf(incident) < IncidentSeconds;
+
+    private HashSet<string> Told(string recipient) =>
+        [.. Book.RecordsOf(recipient).SelectMany(static record => record.Incidents)];
 
     /// <summary>A time that lies further ahead than any pause comes from a wrong clock.</summary>
     private bool IsPaused(string recipient, AlertTime now) => Candidates(recipient)
@@ -231,7 +277,7 @@ public sealed class AlertPlanner(uint self)
 
         // An incident waits for the status to settle, so that a crash and its lasting result make one message.
         var incidents = UntoldIncidents(recipient, status, now);
-        bool hasIncident = incidents.Exists(i => _watch.IsSettled || now.Ms - _incidentSeenAt[i.Key] >= IncidentWaitMs);
+        bool hasIncident = incidents.Exists(i => _watch.IsSettled || now.Ms - _sightings[i.Key].Ms >= IncidentWaitMs);
         if (!hasIncident && !_watch.HasOutdated(Book.LastOf(recipient.Id)?.Marks ?? []))
         {
             return null;
@@ -251,9 +297,17 @@ public sealed class AlertPlanner(uint self)
     private List<Incident> UntoldIncidents(AlertRecipient recipient, StatusSample status, AlertTime now)
     {
         long from = Math.Max(recipient.AddedAt, Book.MutedUntil);
-        var told = Book.RecordsOf(recipient.Id).SelectMany(static record => record.Incidents).ToHashSet();
+        var told = Told(recipient.Id);
         return [.. status.Incidents.Where(incident =>
-            incident.At.ToUnixTimeSeconds() >= from && IsRecent(incident, now) && !told.Contains(incident.Key))];
+            TimeOf(incident) >= from && IsRecent(incident, now) && !told.Contains(incident.Key))];
+    }
+
+    /// <param name="Ms">When this node first saw the incident.</param>
+    /// <param name="IsFresh">Whether it had just happened then.</param>
+    private sealed record Sighting(long Ms, bool IsFresh)
+    {
+        /// <summary>When it happened, in the cluster's time.</summary>
+        public long At { get; set; }
     }
 
     /// <summary>This node's deliveries to one recipient.</summary>
@@ -282,6 +336,9 @@ public sealed class AlertPlanner(uint self)
             long seconds = Math.Min((long)Math.Ceiling(time.TotalSeconds), HourSeconds);
             State = State with { PausedUntil = seconds > 0 ? now.Seconds + seconds + 1 : 0 };
         }
+
+        public void Shift(long seconds) =>
+            State = State with { PausedUntil = State.PausedUntil > 0 ? State.PausedUntil + seconds : 0 };
 
         public void Clear()
         {
