@@ -31,7 +31,8 @@ public sealed class EarlyTakeoverPolicyTests
     [InlineData("false", "cib-bootstrap-options", "", "fencing-enabled", "true", true)]
     [InlineData("false", "cib-bootstrap-options", "", "stonith-enabled", "true", true)]
     [InlineData("false", "later", "score='5'", "stonith-enabled", "true", true)]
-    [InlineData("false", "later", "", "stonith-enabled", "true", false)]
+    [InlineData("false", "later", "", "stonith-enabled", "true", true)]
+    [InlineData("false", "later", "score='-5'", "stonith-enabled", "true", false)]
     [InlineData("n", "later", "", "cluster-name", "c", false)]
     [InlineData(" false", "later", "", "cluster-name", "c", true)]
     public void Refusal_ReadsFencingAsTheSchedulerDoes(

@@ -16,6 +16,14 @@ internal sealed class ClientGate
     /// <summary>Null while no network is blocked.</summary>
     public volatile NetworkSet? Blocked;
 
+    /// <summary>
+    /// The cluster's time in ms, less the monotonic clock. So a jump of the node's clock ends no pause and no block.
+    /// </summary>
+    public long BaseMs { get; set; } = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Environment.TickCount64;
+
+    /// <summary>The cluster's time, in seconds since 1970.</summary>
+    public long Now => (BaseMs + Environment.TickCount64) / 1000;
+
     /// <param name="socketAddress">A sockaddr of any family.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Blocks(ReadOnlySpan<byte> socketAddress) => Blocked is { } blocked && Has(blocked, socketAddress);

@@ -21,18 +21,13 @@ internal sealed class GateKeeper(EventLoop loop, ControlPlane plane, Action<long
     private int _pausesInForce;
     private bool _haveBlocksChanged, _isDue;
 
-    /// <summary>
-    /// The cluster's time is this plus the monotonic clock, so a jump of the node's clock ends nothing.
-    /// </summary>
-    private long _baseMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Environment.TickCount64;
-
-    private long Now => (_baseMs + Environment.TickCount64) / 1000;
+    private long Now => plane.State.Gate.Now;
 
     public void Take(Frame hold)
     {
         if (ClientHolds.ClockIn(hold) is { } baseMs)
         {
-            _baseMs = baseMs;
+            plane.State.Gate.BaseMs = baseMs;
             _haveBlocksChanged = true;
         }
         else if (!ClientHolds.IsPause(hold))

@@ -22,7 +22,7 @@ internal sealed unsafe class PauseResponder<TPoller>(
         var head = work.Head;
         var uri = new ReadOnlySpan<byte>(work.Scratch + head.Target, head.TargetLength);
         var target = new TargetParts(uri);
-        var pause = paused.Find(work.HostOf(target), DateTimeOffset.UtcNow.ToUnixTimeSeconds());
+        var pause = paused.Find(work.HostOf(target), shard.Gate.Now);
         if (pause is null || PausedSites.IsAcmeChallenge(target.PathAndQuery))
         {
             return null;
@@ -57,9 +57,9 @@ internal sealed unsafe class PauseResponder<TPoller>(
         return replies.SendPage(c, 503, new ErrorPage(HeadOf(pause), pause.Page, Closes: false));
     }
 
-    private static byte[] HeadOf(SitePause pause)
+    private byte[] HeadOf(SitePause pause)
     {
-        long seconds = Math.Max(1, (pause.Until - DateTimeOffset.UtcNow.ToUnixTimeSeconds()) ?? RetrySeconds);
+        long seconds = Math.Max(1, (pause.Until - shard.Gate.Now) ?? RetrySeconds);
         return Encoding.ASCII.GetBytes($"HTTP/1.1 503 Service Unavailable\r\ncontent-length: {pause.Page.Length}\r\n"
             + $"content-type: text/html; charset=utf-8\r\ncache-control: no-store\r\nretry-after: {seconds}\r\n");
     }
