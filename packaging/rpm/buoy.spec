@@ -16,6 +16,7 @@ License: Apache-2.0 AND MIT
 # These libraries are loaded at run time, so rpm does not find them.
 Requires: libssl.so.3()(64bit), libpcre2-8.so.0()(64bit), libsqlite3.so.0()(64bit), systemd
 Recommends: ca-certificates
+Recommends: libidn2.so.0()(64bit)
 Recommends: libngtcp2.so.16()(64bit)
 # No Obsoletes: an update of the system must not replace a running stack.
 Conflicts: haproxy, corosync, pacemaker, pacemaker-cli, crmsh
