@@ -121,9 +121,9 @@ public sealed unsafe partial class PacketSocket : IDisposable
     }
 
     /// <summary>
-    /// Opens a socket that receives the IP headers of the TCP and UDP packets that other hosts send to an address (4 or
-    /// 16 bytes) under a mask. It listens to all protocols, because only then does it get a packet before a BPF program
-    /// at the ingress redirects it.
+    /// Opens a socket that receives the headers of the TCP and UDP packets that other hosts send to an address (4 or 16
+    /// bytes) under a mask. It listens to all protocols, because only then does it get a packet before a BPF program at
+    /// the ingress redirects it.
     /// </summary>
     /// <param name="index">The interface, or 0 for all but the loopback.</param>
     public static PacketSocket OpenForClients(int index, ReadOnlySpan<byte> address, ReadOnlySpan<byte> mask)
@@ -133,7 +133,7 @@ public sealed unsafe partial class PacketSocket : IDisposable
 
         // Loads from these offsets give the packet's protocol, its type and the kind of its interface (SKF_AD_OFF).
         const uint ProtocolAt = 0xFFFFF000, TypeAt = ProtocolAt + 4, HardwareAt = ProtocolAt + 28;
-        const uint ToThisHost = 0, Loopback = 772, Tcp = 6, Udp = 17, HeaderBytes = 40;
+        const uint ToThisHost = 0, Loopback = 772, Tcp = 6, Udp = 17, HeaderBytes = 80;
         bool v4 = address.Length == 4;
         ulong drop = Filter(Return, 0, 0, 0);
         List<ulong> program = [Filter(Word, 0, 0, HardwareAt), Filter(IsEqual, 0, 1, Loopback), drop];

@@ -121,7 +121,7 @@ public interface IAddressKernel : IDisposable
     void AwaitNewClients(Action<IReadOnlyList<FlowKey>> received);
 
     /// <summary>
-    /// Returns whether another host has sent a TCP or UDP packet to the address since the last call. It watches from
+    /// Returns whether another host has used a TCP connection or an open UDP port since the last call. It watches from
     /// the first call until <see cref="IgnoreClientPackets"/>.
     /// </summary>
     bool TakeClientPackets();

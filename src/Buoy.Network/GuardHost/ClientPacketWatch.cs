@@ -1,5 +1,8 @@
+using System.Buffers.Binary;
 using System.Net;
+using System.Net.NetworkInformation;
 using Buoy.Linux.Sockets;
+using Buoy.Network.Nft;
 
 namespace Buoy.Network.GuardHost;
 
@@ -10,8 +13,10 @@ namespace Buoy.Network.GuardHost;
 /// <param name="link">The interface's index, or 0 for all interfaces but the loopback.</param>
 internal sealed class ClientPacketWatch(int link)
 {
-    /// <summary>The IPv6 header, which is the longer one.</summary>
-    private const int PacketBytes = 40;
+    /// <summary>The longest IPv4 header, and that of TCP.</summary>
+    private const int PacketBytes = 80;
+
+    private const int UdpPortsMs = 5000;
 
     /// <summary>About what the socket's buffer holds. It ends a read while packets keep coming.</summary>
     private const int MaxPackets = 256;
@@ -26,6 +31,7 @@ internal sealed class ClientPacketWatch(int link)
     private byte[] _first = [], _mask = [];
     private PacketSocket? _socket;
     private long _readAt;
+    private (ILookup<IPAddress, ushort>? Ports, long At) _udp;
 
     /// <inheritdoc cref="Floating.IAddressKernel.TakeClientPackets"/>
     public bool Take(IPAddress address, long now)
@@ -76,13 +82,40 @@ internal sealed class ClientPacketWatch(int link)
     private void Read()
     {
         bool v4 = _first.Length == 4;
-        for (int count = 0; count < MaxPackets && _socket!.Receive(_packet) >= 0; count++)
+        for (int count = 0; count < MaxPackets && _socket!.Receive(_packet) is >= 0 and int length; count++)
         {
             var destination = new IPAddress(v4 ? _packet.AsSpan(16, 4) : _packet.AsSpan(24, 16));
-            if (_hasArrived.ContainsKey(destination))
+            if (!_hasArrived.TryGetValue(destination, out bool hasArrived) || hasArrived)
             {
-                _hasArrived[destination] = true;
+                continue;
             }
+
+            int transportAt = v4 ? (_packet[0] & 0xF) * 4 : 40;
+            var transport = _packet.AsSpan(transportAt..Math.Clamp(length, transportAt, PacketBytes));
+            _hasArrived[destination] = IsServed(destination, _packet[v4 ? 9 : 6], transport);
         }
+    }
+
+    /// <summary>
+    /// A scan, or the reset with which a router responds to this node's own ACK, is no client. A TCP client is one
+    /// after its handshake, and a UDP client if its port is open.
+    /// </summary>
+    private bool IsServed(IPAddress destination, byte protocol, ReadOnlySpan<byte> header)
+    {
+        const int PortAt = 2, FlagsAt = 13;
+        if (protocol == NftField.Tcp)
+        {
+            return header.Length > FlagsAt
+                && (header[FlagsAt] & (NftField.Syn | NftField.Rst | NftField.Ack)) == NftField.Ack;
+        }
+
+        if (_udp.Ports is null || _readAt - _udp.At >= UdpPortsMs)
+        {
+            var open = IPGlobalProperties.GetIPGlobalProperties().GetActiveUdpListeners();
+            _udp = (open.ToLookup(static at => at.Address, static at => (ushort)at.Port), _readAt);
+        }
+
+        return header.Length >= PortAt + sizeof(ushort) && SocketTable.PortsAt(destination, _udp.Ports)
+            .Contains(BinaryPrimitives.ReadUInt16BigEndian(header[PortAt..]));
     }
 }

@@ -6,8 +6,10 @@ import time
 import pytest
 
 from lab.daily import ADDRESS, CLIENT, Site
+from lab.network import Host
 from lab.system import require
 
+STRAY = "10.7.0.99"
 ECHO = f"""listen echo
   mode tcp
   bind :7000
@@ -50,10 +52,10 @@ def connect(site, count):
     return connections
 
 
-def stranded(site, node, other):
+def stranded(site, node, other, but=""):
     return site.switch.dropping(
         f"iifname {node.name} oifname {other.name}", f"iifname {other.name} oifname {node.name}",
-        f"iifname {node.name} ether type != arp", f"oifname {node.name} ether type != arp",
+        f"iifname {node.name} ether type != arp", f"oifname {node.name}{but} ether type != arp",
         f"iifname {node.name} arp saddr ip {ADDRESS}")
 
 
@@ -77,6 +79,28 @@ def test_standby_that_returns_leaves_the_address_with_the_clients(clients):
     for _ in range(100):
         time.sleep(0.05)
         assert clients != "busy" or all(map(echoes, connections))
+    site.await_ok()
+    assert serves(active) and all(map(echoes, connections))
+
+
+def test_stray_packets_are_no_clients():
+    site = Site(more=ECHO)
+    active, standby = site.nodes
+    serve_echo(site)
+    connections = connect(site, 4)
+    stray = Host("stray")
+    site.switch.plug(stray, "eth0", f"{STRAY}/24")
+    stray.ip(f"neighbour add {ADDRESS} dev eth0 lladdr {standby.shell('ip -br link show eth0').split()[2]}")
+    time.sleep(2)
+    with stranded(site, standby, active, but=" iifname != stray"):
+        require(20, lambda: f" {ADDRESS}/" in standby.shell("ip -o address"), "the standby takes the address")
+        for _ in range(8):
+            time.sleep(1)
+            with stray.socket(ADDRESS, socket.SOCK_DGRAM) as datagram, stray.socket(ADDRESS) as scan:
+                datagram.sendto(b"a", (ADDRESS, 9))
+                scan.setblocking(False)
+                scan.connect_ex((ADDRESS, 7000))
+    time.sleep(5)
     site.await_ok()
     assert serves(active) and all(map(echoes, connections))
 
