@@ -10,6 +10,7 @@ using Buoy.Features.Backups;
 using Buoy.Features.Check;
 using Buoy.Features.Draining;
 using Buoy.Features.Invocation;
+using Buoy.Features.Kubernetes;
 using Buoy.Features.Setup;
 using Buoy.Features.Status;
 using Buoy.Features.Web;
@@ -176,7 +177,7 @@ internal static class ClusterCommand
                     AuthkeyPath = authkey,
 
                     // A pod's key comes from its secret.
-                    NextKeyPath = ControlPaths.IsPod
+                    NextKeyPath = Pod.GetsFilesAtStart
                         ? null : Path.Combine(ThisProgram.StateDirectory, NodeFiles.NextKey),
                     StateDirectory = ThisProgram.OwnStateDirectory ?? "/var/lib/corosync",
                     Device = (ring, device) => new QdeviceHost(loop, ring, device, LogRing),
