@@ -65,6 +65,5 @@ internal sealed class ResourceTester(ConfigureSession session, InstalledAgents a
         ConfigureSession.Agent(primitive), action, ConfigureSession.IdOf(primitive), Parameters(primitive), timeout);
 
     private static Dictionary<string, string> Parameters(XElement e) => e.Elements("instance_attributes")
-        .Elements("nvpair").DistinctBy(p => p.NameAttribute)
-        .ToDictionary(p => p.NameAttribute ?? "", p => p.ValueAttribute ?? "");
+        .Pairs().DistinctBy(static p => p.Name).ToDictionary(static p => p.Name, static p => p.Value ?? "");
 }

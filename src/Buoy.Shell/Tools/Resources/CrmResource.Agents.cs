@@ -129,9 +129,9 @@ internal sealed partial class CrmResource
         string agent = string.Join(':', new[] { "class", "provider", "type" }.Select(a => (string?)whole.Attribute(a))
             .OfType<string>());
         var parameters = new Dictionary<string, string>();
-        foreach (XElement p in whole.Elements("instance_attributes").Elements("nvpair"))
+        foreach (var pair in ParameterSets(c.Cib, element).Pairs())
         {
-            parameters.TryAdd(p.NameAttribute ?? "", p.ValueAttribute ?? "");
+            parameters.TryAdd(pair.Name, pair.Value ?? "");
         }
 
         string action = command switch

@@ -133,6 +133,11 @@ internal sealed partial class CrmResource
         return copy;
     }
 
+    /// <summary>The template's sets come first, so that the resource's own win a tie.</summary>
+    private static IEnumerable<XElement> ParameterSets(CibDocument cib, XElement resource) =>
+        (cib.Section("resources")?.Elements("template") ?? []).Where(template => template.Id == resource.TemplateRef)
+        .Append(resource).Elements("instance_attributes");
+
     private static int Constraints(ToolCall c, string rsc, bool recursive)
     {
         string of = c.Options.Has("force") ? rsc : ResourceQueries.Outermost(c.Cib, rsc);
@@ -241,9 +246,9 @@ internal sealed partial class CrmResource
         }
 
         var parameters = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        foreach (XElement p in Expanded(c.Cib, element).Elements("instance_attributes").Elements("nvpair"))
+        foreach (var stored in ParameterSets(c.Cib, element).Pairs())
         {
-            parameters.TryAdd(p.NameAttribute ?? "", p.ValueAttribute ?? "");
+            parameters.TryAdd(stored.Name, stored.Value ?? "");
         }
 
         foreach (string[] pair in c.Options.Rest.Select(r => r.Split('=', 2)).Where(p => p.Length == 2))
