@@ -31,8 +31,11 @@ public sealed class GuardedPath
     {
         var decoded = Decode(path, path.Length <= MaxOnStack ? stackalloc byte[path.Length] : new byte[path.Length]);
 
+        // The URL parsers of PHP and Node.js take the first segment of "//x/admin" for a host.
+        bool mayHaveHost = decoded is [_, (byte)'/' or (byte)'\\', ..];
+
         // Which segments a server removes for these depends on what it has decoded and merged before.
-        bool mayLoseSegments = decoded.Contains((byte)';') || HasParentSegment(decoded);
+        bool mayLoseSegments = mayHaveHost || decoded.Contains((byte)';') || HasParentSegment(decoded);
         int found = 0;
         foreach (var range in decoded.SplitAny(Separators))
         {

@@ -65,7 +65,7 @@ public sealed class WebSiteTests
     public void File_ThatLacksOnlyRules_IsThatOfTheSameOptions()
     {
         var site = WebSite.Parse(Plain with { Cert = "fullchain.pem" });
-        string[] added = ["own_name", "site's names", "ciphers", "spellings", "-m reg"];
+        string[] added = ["own_name", "site's names", "ciphers", "spellings", "bare address", "-m reg"];
         string earlier = string.Join('\n', site.HaproxyCfg().Split('\n').Where(line => !added.Any(line.Contains)));
         Assert.True(site.IsWrittenIn(site.HaproxyCfg()) && site.IsWrittenIn(earlier));
         Assert.False(site.IsWrittenIn(earlier.Replace(":8080", ":8081")));

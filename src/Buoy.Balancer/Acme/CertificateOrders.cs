@@ -13,13 +13,13 @@ internal static class CertificateOrders
 
     /// <summary>
     /// Returns a self-signed certificate with its key, in PEM. Listeners use it until the CA has issued a real one. It
-    /// is due for renewal at once.
+    /// is due for renewal at once, and valid for a year, because probes verify its dates until DNS has the name.
     /// </summary>
     public static byte[] Temporary(IReadOnlyList<string> names)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var now = DateTimeOffset.UtcNow;
-        using var made = For(names, key).CreateSelfSigned(now.AddDays(-30), now.AddDays(1));
+        using var made = For(names, key).CreateSelfSigned(now.AddYears(-3), now.AddYears(1));
         return Encoding.ASCII.GetBytes($"{made.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
     }
 

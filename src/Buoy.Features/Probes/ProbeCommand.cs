@@ -251,7 +251,8 @@ internal static class ProbeCommand
     {
         if (result.IsCertificateFault)
         {
-            return "--ca FILE names a private authority, --any-issuer trusts any, and --insecure verifies nothing.";
+            string issuer = "--ca FILE names a private authority, and --any-issuer trusts any. ";
+            return $"{(probe.TrustsAnyIssuer ? "" : issuer)}--insecure verifies nothing.";
         }
 
         if (result.Status is not { } code || code < 400 || code == probe.Status)

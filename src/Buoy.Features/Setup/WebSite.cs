@@ -34,8 +34,9 @@ internal sealed partial record WebSite(
 
     public const string CiphersKeyword = "ssl-default-bind-ciphers";
 
-    private const string HostSetter = "http-request set-header Host",
-        NameRefusal = "http-request deny deny_status 421 unless own_name";
+    public const string HostSetter = "http-request set-header Host";
+
+    private const string NameRefusal = "http-request deny deny_status 421 unless own_name";
 
     private const string Redispatch = "option redispatch 1", ConnectTimeout = "timeout connect 2s",
         ServerTimeout = "timeout server 1m", TunnelTimeout = "timeout tunnel 1h";
@@ -202,16 +203,19 @@ internal sealed partial record WebSite(
         return server!;
     }
 
-    /// <summary>
-    /// It stands in the backend, so that a route which is added to the frontend needs no further line. The server gets
-    /// the site's name in place of an address, for which it might choose a site that has a login.
-    /// </summary>
+    /// <summary>It stands in the backend, so that a route that is added by hand needs no further line.</summary>
     private string[] NameCheck() =>
     [
-        "  # The site's names. A bare address stands for the first. Any other name gets 421, and reaches no server.",
+        "  # The site's names. Any other name gets 421, and reaches no server.",
         $"  acl own_name req.hdr(host),host_only -i {string.Join(' ', Names)}",
-        $"  {HostSetter} {Names[0]} unless own_name || {{ req.hdr(host),host_only -m reg ^[^[]*[a-z] }}",
         $"  {NameRefusal}",
+    ];
+
+    /// <summary>For an address, a server might choose a private site, and a rule on the name would not apply.</summary>
+    private string[] NameForAddress() =>
+    [
+        "  # A request for a bare address is one for the first site.",
+        $"  {HostSetter} {Names[0]} unless {{ req.hdr(host),host_only -m reg ^[^[]*[a-z] }}",
     ];
 
     private IEnumerable<string> Global()
@@ -282,6 +286,7 @@ internal sealed partial record WebSite(
         [
             $"frontend {scheme}",
             .. Listeners(certificate),
+            .. NameForAddress(),
             .. ForwardingLines(scheme),
             "  default_backend web",
         ];

@@ -9,7 +9,7 @@ public sealed class GuardedPathTests
     [Theory]
     [InlineData("/admin", "/admin /admin/ /admin/a //admin /%61dmin /ADMIN /./admin /x/../admin /%2fadmin /admin/%zz")]
     [InlineData("/admin", "/x/%2e%2e/admin /x%2F..%2Fadmin /admin/.. /admin;a /;a%2Fb/admin /x/..;/admin")]
-    [InlineData("/admin", "/x\\..\\admin /admin. /admin%00")]
+    [InlineData("/admin", "/x\\..\\admin /admin. /admin%00 //x/admin /\\x/admin")]
     [InlineData("/app/admin/", "/app/admin /app//admin/a /app/x/../admin /x/../app/./admin")]
     [InlineData("/caf%C3%A9", "/caf%c3%a9/a")]
     [InlineData("/", "/ /a")]

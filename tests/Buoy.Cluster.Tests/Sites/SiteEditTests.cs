@@ -212,10 +212,11 @@ public sealed class SiteEditTests
     }
 
     [Fact]
-    public void FirstSite_IsListedWithItsNames()
+    public void FirstSite_IsListedWithItsNames_AndHasTheAddresses()
     {
         using var file = new EditedFile(EditedFile.Site("plain", "a.example", "b.example").HaproxyCfg());
         Assert.Equal(["a.example", "b.example"], Assert.Single(ListedSite.Of(file.Read())).Names);
+        Assert.Throws<AmbiguousEditException>(() => file.Add(EditedFile.Site("plain", "192.0.2.9")));
     }
 
     private static string WithRules(string rules) => EditedFile.Style("named-acls").Replace(

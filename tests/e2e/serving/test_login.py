@@ -282,6 +282,22 @@ global
     assert "<html" in bench.host.run("curl", "-sfm9", "--noproxy", "*", "-u", "admin:secret", "127.0.0.1:8404/")
 
 
+@pytest.mark.parametrize("condition, losing", [
+    ("{ path_beg /admin }", "'web'"), ("{ path_beg /api/v2 }", "'api'"), (IS_BOARD, "'web', 'api'")],
+    ids=["other-path", "same-path", "name"])
+def test_lost_tokens_are_named(condition, losing):
+    (WORK / "haproxy.cfg").write_text(f"""{FILE}  {GUARD} if {condition}
+  use_backend api if {{ path_beg /api/ }}
+backend api
+  server api1 127.0.0.1:8086
+backend sso
+  server alive 127.0.0.1:4180
+""")
+    checked = subprocess.run([PROGRAM, "balancer", "-c", "-f", WORK / "haproxy.cfg"], capture_output=True, text=True,
+                             check=True)
+    assert f"without this login in {losing}, because" in checked.stderr
+
+
 def test_rules_believe_no_claim():
     bench = Bench(f"""  http-request forward-auth sso /check if {IS_BOARD}
   use_backend sso if {{ path_beg /oauth2/ }}

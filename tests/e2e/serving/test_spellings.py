@@ -15,9 +15,15 @@ from lab.system import PROGRAM, REPOSITORY, WORK, require, run
 WWW, INTRA, SERVER = "www.example.com", "intra.example.com", 8080
 SEED, DRAWS = int(os.environ.get("BUOY_SEED_FROM", "1")), int(os.environ.get("BUOY_SEEDS", "4000"))
 LOGIN = f"Authorization: Basic {base64.b64encode(b'admin:secret').decode()}\r\n"
-# What `buoy site add` writes, with the manual's login.
-ROUTE = f"  use_backend {INTRA} if {{ req.hdr(host),host_only -i {INTRA} }}\n"
-PRIVATE_SITE = f"""backend {INTRA}
+# What `buoy site add` writes, with the manual's login, and its route by path.
+ROUTE = f"""  use_backend {INTRA} if {{ req.hdr(host),host_only -i {INTRA} }}
+  use_backend api if {{ path_beg /a/ }}
+"""
+PRIVATE_SITE = f"""backend api
+  acl own_name req.hdr(host),host_only -i {WWW}
+  http-request deny deny_status 421 unless own_name
+  server api1 127.0.0.1:{SERVER}
+backend {INTRA}
   http-request auth realm staff unless {{ http_auth(staff) }}
   server intra1 127.0.0.1:{SERVER}
 userlist staff
@@ -50,7 +56,7 @@ def path_rule():
 
 def without_name_check(config):
     """0.10.0 wrote such a file."""
-    return re.sub(r".*own_name.*\n", "", config)
+    return re.sub(r".*(own_name|set-header Host).*\n", "", config)
 
 
 class Sites:
@@ -68,9 +74,9 @@ class Sites:
              WORK / "site.pem.key", "-out", WORK / "site.pem"])
         config = re.sub(r"  (log|stats socket|user|group|server web2) .*\n", "", site_file())
         config = config.replace("/etc/haproxy", str(WORK)).replace("192.168.4.21", "127.0.0.1")
-        for line, above in ("  bind :443", "  bind :81\n"), ("  default_backend", ROUTE), ("  server", path_rule()):
+        for line, above in ("  bind :443", "  bind :81\n"), ("  default_backend", path_rule() + ROUTE):
             config = config.replace(line, above + line)
-        (WORK / "haproxy.cfg").write_text(edit(config) + PRIVATE_SITE)
+        (WORK / "haproxy.cfg").write_text(edit(config + PRIVATE_SITE))
         require(30, lambda: f":{SERVER} " in self.host.run("ss", "-Hltn"), "the server listens")
         self.host.spawn(PROGRAM, "balancer", "-db", "-f", WORK / "haproxy.cfg")
         require(30, lambda: ":81 " in self.host.run("ss", "-Hltn"), "the balancer listens")

@@ -35,6 +35,9 @@ internal sealed record FetchEntry(
 
     /// <summary>It reads what only a stream with rules keeps, so a log format that names it counts as a rule.</summary>
     public bool NeedsStream { get; init; }
+
+    /// <summary>Its argument is a path. An ACL would ignore further ones behind it, and so leave them open.</summary>
+    public bool TakesPath { get; init; }
 }
 
 /// <summary>A converter.</summary>

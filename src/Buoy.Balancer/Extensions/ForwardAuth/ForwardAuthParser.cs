@@ -1,4 +1,5 @@
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Loading.RuleParsers;
@@ -50,7 +51,7 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
             RefuseWayAround(proxy, name, action, place);
             var condition = proxy.Settings.Rules.Request.Find(rule => rule.Action == action)?.Condition;
             action.Guarded.UnionWith(GuardedBackends.Of(proxy, condition, proxies).Select(static p => p.Index));
-            WarnOfLostCredentials(action, place, proxy, proxies);
+            WarnOfLostCredentials(action, place, ReachedWithout(proxy, condition, proxies), proxies);
         }
 
         foreach (var (proxy, _, _, place) in _actions.DistinctBy(static used => used.Proxy))
@@ -117,29 +118,31 @@ internal sealed class ForwardAuthParser(LoadingContext context) : ConfigurationE
         return hidden;
     }
 
-    /// <summary>A site that shares a server with the guarded one cannot keep its clients' tokens.</summary>
+    private static List<ProxyBuilder> ReachedWithout(
+        ProxyBuilder section, Condition? condition, IReadOnlyList<ProxyBuilder> proxies) =>
+        condition is null ? [] : GuardedBackends.Of(section, new(!condition.Unless, condition.Terms), proxies);
+
+    /// <summary>Requests without the login cannot keep their tokens on a way to a guarded server.</summary>
+    /// <param name="open">The backends that the requests reach which the rule's condition leaves out.</param>
     private void WarnOfLostCredentials(
-        AuthAction action, SourcePlace place, ProxyBuilder section, IReadOnlyList<ProxyBuilder> proxies)
+        AuthAction action, SourcePlace place, List<ProxyBuilder> open, IReadOnlyList<ProxyBuilder> proxies)
     {
         if (!action.Identity.Has("authorization"u8))
         {
             return;
         }
 
-        string start = $"config : parsing [{place}] : 'header Authorization' drops the clients' tokens";
         var guarded = proxies.Where(proxy => action.Guarded.Contains(proxy.Index)).ToList();
         var servers = new GuardedServers(guarded.SelectMany(static proxy => proxy.Servers),
             static server => (server.Address, server.Port));
-        foreach (var other in proxies.Except(guarded).Where(proxy => proxy.Servers.Exists(servers.Has)))
+        var losing = from proxy in proxies.Except(guarded).Union(open)
+                     where proxy.Index != action.Backend && proxy.Servers.Exists(servers.Has)
+                     select $"'{proxy.Name}'";
+        if (losing.ToList() is [_, ..] names)
         {
-            context.Advise($"{start} in backend '{other.Name}' too, because that has a server of the guarded site.");
-        }
-
-        if (section.HasFrontend && section.Settings.Rules.Backends.Find(static r => r.Format is not null) is { } route
-            && guarded.Count == GuardedBackends.Of(section, null, proxies).Count)
-        {
-            context.Advise($"{start} in all backends, because {route.Place} may choose any. "
-                + "To guard one site, put the rule into its backend.");
+            context.Advise($"config : parsing [{place}] : 'header Authorization' also drops the tokens of requests "
+                + $"without this login in {string.Join(", ", names)}, because guarded requests can reach the same "
+                + "servers. To avoid that, put the rule into a backend that has servers or ports of its own.");
         }
     }
 

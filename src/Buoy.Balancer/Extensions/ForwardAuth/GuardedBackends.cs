@@ -23,7 +23,7 @@ internal sealed class GuardedBackends
     /// <summary>ACLs with the same lines have the same key, also if they are anonymous.</summary>
     private readonly Dictionary<Acl, string> _keys = [];
 
-    private readonly List<string> _assumed;
+    private readonly List<Acl> _assumed;
     private readonly bool _readsHost;
 
     /// <summary>The host name of the present case. Null stands for all that no ACL lists.</summary>
@@ -39,7 +39,7 @@ internal sealed class GuardedBackends
         _routes = section.Settings.Rules.Backends;
         var own = AclsOf(condition).ToList();
         _readsHost = own.Exists(IsOnHost);
-        _assumed = [.. own.Select(KeyOf).Distinct().Take(MaxAssumed)];
+        _assumed = [.. own.DistinctBy(KeyOf).Take(MaxAssumed)];
     }
 
     public static List<ProxyBuilder> Of(ProxyBuilder section, Condition? condition, IReadOnlyList<ProxyBuilder> proxies)
@@ -75,6 +75,19 @@ internal sealed class GuardedBackends
     }
 
     private static bool IsList(Acl acl) => acl.Lines.All(static line => line.Test.Method == MatchMethod.Str);
+
+    private static bool IsOnPath(Acl acl) => acl.Lines.All(static line =>
+        line.Expression is { Fetch.Name: "path", Converters: [] }
+        && line.Test.Method is MatchMethod.Str or MatchMethod.Beg);
+
+    /// <summary>Whether both ACLs list beginnings of paths, and no path has one of each.</summary>
+    private static bool AreApart(Acl one, Acl other)
+    {
+        static bool Overlap(byte[] a, byte[] b) => a.Zip(b).All(
+            static pair => AsciiFold.Lower(pair.First) == AsciiFold.Lower(pair.Second));
+        return IsOnPath(one) && IsOnPath(other)
+            && !one.Lines.SelectMany(Patterns).Any(a => other.Lines.SelectMany(Patterns).Any(b => Overlap(a, b)));
+    }
 
     private static IEnumerable<byte[]> Patterns(AclExpression line) =>
         line.Test.Sets.SelectMany(static set => set.Reference.Elements()).Select(static element => element.Key);
@@ -169,9 +182,16 @@ internal sealed class GuardedBackends
             return _host is not null && sets.Any(set => set.Index.Find(_host) is not null);
         }
 
-        int bit = _assumed.IndexOf(KeyOf(acl));
-        return bit < 0 ? null : (_results & (1 << bit)) != 0;
+        int same = _assumed.FindIndex(assumed => KeyOf(assumed) == KeyOf(acl));
+        if (same >= 0)
+        {
+            return IsAssumedTrue(same);
+        }
+
+        return _assumed.Where((_, bit) => IsAssumedTrue(bit)).Any(holding => AreApart(holding, acl)) ? false : null;
     }
+
+    private bool IsAssumedTrue(int bit) => (_results & (1 << bit)) != 0;
 
     private string KeyOf(Acl acl)
     {

@@ -72,6 +72,12 @@ internal static class AclParser
             return null;
         }
 
+        if (expression.Fetch.TakesPath && words.Skip(index + 1).Any(static next => next is ['/', ..]))
+        {
+            error = $"'{word}' takes no further path. Give the ACL one line for each";
+            return null;
+        }
+
         if (reader.NeverMatches)
         {
             warning = $"the ACL on '{word}'{PatternArguments.NeverMatchesText}";

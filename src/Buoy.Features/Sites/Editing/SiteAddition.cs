@@ -198,6 +198,13 @@ internal sealed class SiteAddition(ConfigDraft draft, WebSite site, string? fron
             throw new AmbiguousEditException($"{last.Place} ends each request before it could reach the site");
         }
 
+        static bool SetsHost(ConfigLine line) => string.Join(' ', line.Words.Take(3)) == WebSite.HostSetter;
+        bool hasAddress = site.Names.Any(static name => System.Net.IPAddress.IsValid(name));
+        if (hasAddress && section.Lines.Find(SetsHost) is { } setter)
+        {
+            throw new AmbiguousEditException($"{setter.Place} may give the requests for an address to another site");
+        }
+
         InsertRules(section, new RouteOrder(draft, section).Next(), _lines.Route);
         RefuseGuardedServers(section);
     }

@@ -20,7 +20,10 @@ internal static unsafe class UrlFetches
             (SampleScope c, SampleArguments a, ref Sample s) => Url32(c, a, ref s) && WithSource(c, ref s)),
         new("url_ip", "", SampleType.Ipv4, SampleSource.RequestHeaders, UrlAddress),
         new("url_port", "", SampleType.Sint, SampleSource.RequestHeaders, UrlPort),
-        new("path_reaches", "string", SampleType.Bool, SampleSource.RequestHeaders, Reaches, CheckGuardedPath),
+        new("path_reaches", "string", SampleType.Bool, SampleSource.RequestHeaders, Reaches, CheckGuardedPath)
+        {
+            TakesPath = true,
+        },
         new("req.hdr_names", "[string]", SampleType.Str, SampleSource.RequestHeaders,
             (SampleScope c, SampleArguments a, ref Sample s) => Names(c, c.Request, a, ref s)),
         new("res.hdr_names", "[string]", SampleType.Str, SampleSource.ResponseHeaders,
