@@ -89,6 +89,15 @@ internal sealed class GuardedBackends
             && !one.Lines.SelectMany(Patterns).Any(a => other.Lines.SelectMany(Patterns).Any(b => Overlap(a, b)));
     }
 
+    /// <summary>Whether each path of the inner ACL has a beginning that the outer one lists.</summary>
+    private static bool IsWithin(Acl inner, Acl outer)
+    {
+        var beginnings = outer.Lines.Where(static line => line.Test.Method == MatchMethod.Beg)
+            .SelectMany(static line => line.Test.Sets);
+        return IsOnPath(inner) && IsOnPath(outer)
+            && inner.Lines.SelectMany(Patterns).All(path => beginnings.Any(set => set.Index.Find(path) is not null));
+    }
+
     private static IEnumerable<byte[]> Patterns(AclExpression line) =>
         line.Test.Sets.SelectMany(static set => set.Reference.Elements()).Select(static element => element.Key);
 
@@ -188,7 +197,13 @@ internal sealed class GuardedBackends
             return IsAssumedTrue(same);
         }
 
-        return _assumed.Where((_, bit) => IsAssumedTrue(bit)).Any(holding => AreApart(holding, acl)) ? false : null;
+        var holding = _assumed.Where((_, bit) => IsAssumedTrue(bit)).ToList();
+        if (holding.Exists(other => IsWithin(other, acl)))
+        {
+            return true;
+        }
+
+        return holding.Exists(other => AreApart(other, acl)) ? false : null;
     }
 
     private bool IsAssumedTrue(int bit) => (_results & (1 << bit)) != 0;
