@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Balancer.Loading;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Tests.Rules;
@@ -24,6 +25,19 @@ public sealed class GuardedPathTests
 
     [Fact]
     public void LongPath_IsReadWhole() => Assert.True(Reaches("/admin", new string('/', 60_000) + "admin"));
+
+    [Theory]
+    [InlineData("acl guarded path_reaches(/admin)", false)]
+    [InlineData("acl guarded path_reaches(/admin) /private", true)]
+    [InlineData("http-request deny if { path_reaches(/admin) /private }", true)]
+    public void SecondPath_ThatWouldStayOpen_IsRefused(string line, bool isRefused)
+    {
+        string file = Path.GetTempFileName();
+        File.WriteAllText(file, $"backend web\n  mode http\n  {line}\n");
+        var loaded = ConfigurationLoader.Load([file], new());
+        File.Delete(file);
+        Assert.Equal(isRefused, loaded.Diagnostics.Any(static said => said.Text.Contains("takes no further path")));
+    }
 
     private static bool Reaches(string guarded, string path) =>
         new GuardedPath(Encoding.ASCII.GetBytes(guarded)).IsReachedBy(Encoding.ASCII.GetBytes(path));
