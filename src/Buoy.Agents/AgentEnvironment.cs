@@ -21,7 +21,7 @@ internal static class AgentEnvironment
     /// The balancer's variables that the operator may set. The daemon sets its other BUOY_ variables.
     /// </summary>
     private static readonly string[] BalancerSettings =
-        ["BUOY_COUNTERS", "BUOY_HEDGE", "BUOY_POLLER", "BUOY_SAMPLE", "BUOY_STATS_CLUSTER"];
+        ["BUOY_COUNTERS", "BUOY_HEDGE", "BUOY_SAMPLE", "BUOY_STATS_CLUSTER"];
 
     private const string SystemPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 

@@ -7,7 +7,7 @@ public sealed class BalancerEnvironmentTests
     [Theory]
     [InlineData("BUOY_COUNTERS", "node", true)]
     [InlineData("BUOY_HEDGE", "on", true)]
-    [InlineData("BUOY_POLLER", "any", true)]
+    [InlineData("BUOY_SAMPLE", "any", true)]
     [InlineData("BUOY_STATS_CLUSTER", "on", true)]
     [InlineData("BUOY_CONSOLE_PASSWORD", "secret", false)]
     public void Variable_OfTheDaemon_ReachesTheBalancer_IfItIsItsSetting(string name, string value, bool reaches)

@@ -87,7 +87,7 @@ class Container(Machine):
     def __init__(self, name: str, number: int, wire: Callable[[Machine], None], layers: Sequence[Path] = (),
                  bpf: bool = True, suite: str = DEBIAN_12) -> None:
         super().__init__(name, number, wire, layers, debian(suite))
-        # Root on a real machine has CAP_IPC_LOCK. Without it, the io_uring rings of all machines share one limit.
+        # Root on a real machine has CAP_IPC_LOCK. Without it, all machines share one limit of locked memory.
         self.options = ["--capability=CAP_NET_ADMIN,CAP_NET_RAW,CAP_IPC_LOCK",
                         f"--system-call-filter={'' if bpf else '~'}bpf"]
         self._powered = threading.Thread()

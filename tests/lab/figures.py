@@ -21,35 +21,31 @@ Table = dict[str, dict[str, list[float]]]
 class Benchmark(NamedTuple):
     """The arguments of bench/run.sh, and how the balancer runs. The methods in figures.md describe these."""
     arguments: str
-    poller: str = "epoll"
     threads: str = "1 thread"
 
     def title(self, version: str) -> str:
-        return ", ".join(filter(None, [f"version {version}", self.poller, self.threads]))
+        return ", ".join(filter(None, [f"version {version}", self.threads]))
 
 
 ALL_CORES = f"{len(os.sched_getaffinity(0))} threads"
-# For the lab's machines that do not inherit BUOY_POLLER.
-BY_KERNEL = "default poller"
 BENCHMARKS = {
-    "outages": Benchmark("outages", BY_KERNEL, ALL_CORES),
-    "chart": Benchmark("chart", BY_KERNEL, ALL_CORES),
+    "outages": Benchmark("outages", ALL_CORES),
+    "chart": Benchmark("chart", ALL_CORES),
     "pair": Benchmark("pair", threads=ALL_CORES),
     "site": Benchmark("site --table site"),
-    "site-lasting": Benchmark("site --lasting", BY_KERNEL),
-    "site-uring": Benchmark("site --table site-uring -w empty,site -r 5", "io_uring"),
+    "site-lasting": Benchmark("site --lasting"),
     "site-threads": Benchmark("site --table site-threads -w empty,site -r 5 -t 16", threads="16 threads"),
     "table": Benchmark("table", threads="1 and 2 threads"),
-    "large": Benchmark("large", BY_KERNEL, "2 threads"),
-    "costs": Benchmark("costs", BY_KERNEL, "2 threads"),
+    "large": Benchmark("large", "2 threads"),
+    "costs": Benchmark("costs", "2 threads"),
     "control": Benchmark("control"),
     "splice-cost": Benchmark("splice-cost --seconds 1"),
     "extensions": Benchmark("extensions"),
     "http3": Benchmark("http3"),
     "udp": Benchmark("udp"),
-    "scheduler": Benchmark("scheduler 4,50,stopped 16,100,stopped", poller="", threads=""),
-    "ring": Benchmark("ring --nodes 2,5 --sizes 100,64000 --seconds 0.6", poller="", threads=""),
-    "ring-crash": Benchmark("ring-crash -n 2 -t 3000", poller="", threads="")}
+    "scheduler": Benchmark("scheduler 4,50,stopped 16,100,stopped", threads=""),
+    "ring": Benchmark("ring --nodes 2,5 --sizes 100,64000 --seconds 0.6", threads=""),
+    "ring-crash": Benchmark("ring-crash -n 2 -t 3000", threads="")}
 
 
 def record(table: str, row: str, column: str, rounds: Iterable[float]) -> None:
@@ -98,9 +94,8 @@ def update(name: str, version: str) -> None:
     records.parent.mkdir(parents=True, exist_ok=True)
     records.write_text("")
     benchmark = BENCHMARKS[name]
-    poller = "" if benchmark.poller == BY_KERNEL else benchmark.poller
     subprocess.run(["bash", REPOSITORY / "bench/run.sh", *benchmark.arguments.split()], check=True,
-                   env=os.environ | {"BUOY_FIGURES": str(records), "BUOY_POLLER": poller})
+                   env=os.environ | {"BUOY_FIGURES": str(records)})
     texts = rewrite([page.read_text() for page in PAGES], records.read_text(), benchmark.title(version))
     for page, text in zip(PAGES, texts):
         page.write_text(text)

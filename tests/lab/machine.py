@@ -12,8 +12,7 @@ from .network import Host
 from .system import HERE, LOGS, ORIGINALS, REPOSITORY, WORK, Failure, require, sh
 
 ENVIRONMENT = ["HOME=/root", "TERM=dumb", "LC_ALL=C.UTF-8",
-               "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin",
-               *(f"{name}={os.environ[name]}" for name in ["BUOY_POLLER"] if os.environ.get(name))]
+               "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin"]
 DISK_SIZE, OFF, TIMED_OUT, NOT_FOUND = "600m", 255, 124, 127
 # What the machines of this sandbox have run. The manual's commands are checked against it.
 SCRIPTS_RUN: list[str] = []

@@ -1,5 +1,4 @@
 """Fails the skips that allowed-skips.txt does not allow on this machine."""
-import ctypes
 import functools
 import os
 import platform
@@ -12,8 +11,6 @@ from pathlib import Path
 import processes
 from projects import ROOT
 
-IO_URING_SETUP = 425
-
 
 def _rows(name):
     lines = Path(__file__).with_name(name).read_text().splitlines()
@@ -22,13 +19,6 @@ def _rows(name):
 
 def _beside(variable, name):
     return Path(os.environ.get(variable) or ROOT.parent / name)
-
-
-def _has_io_uring():
-    ring = ctypes.CDLL(None).syscall(IO_URING_SETUP, 1, ctypes.create_string_buffer(120))
-    if ring >= 0:
-        os.close(ring)
-    return ring >= 0
 
 
 def _has_ipv6():
@@ -52,7 +42,6 @@ CONDITIONS = {
     "no-sid": lambda: not (_beside("BUOY_ORIGINALS", "sid") / "usr/sbin/crm_simulate").exists(),
     "not-root": lambda: os.geteuid() != 0,
     "no-namespaces": lambda: not processes.can_isolate(),
-    "no-io_uring": lambda: not _has_io_uring(),
     "no-ipv6": lambda: not _has_ipv6(),
     "no-dhe": lambda: not _has_dhe(),
     "linux-before": lambda version: _version(os.uname().release) < _version(version),

@@ -13,7 +13,7 @@ import program
 import skips
 import stalls
 import summary
-from projects import BALANCER, LAB, NATIVE, ROOT
+from projects import BALANCER, LAB, ROOT
 from report import Result
 
 LONG = ["realtime", "compare", "sweeps", "soak"]
@@ -57,29 +57,6 @@ def jobs(tier, cases):
     return [job for job in found if job.cases]
 
 
-@functools.cache
-def _other_poller():
-    said = subprocess.run([NATIVE, "balancer", "-vv"], capture_output=True, text=True).stdout
-    if "will use io_uring" in said:
-        return "epoll"
-    return "io_uring" if any("io_uring" in line and "result OK" in line for line in said.splitlines()) else None
-
-
-def _with_other_poller(planned):
-    """The jobs with a second one for the balancer's engine, and a skip where there is only one poller."""
-    found, skipped = [], []
-    for job in planned:
-        found.append(job)
-        engine = [case for case in job.cases
-                  if case.name.startswith(f"{BALANCER}.Engine.") and case.tier != "reference"]
-        if engine and _other_poller():
-            found.append(replace(job, title=f"{job.title} ({_other_poller()})", cases=engine,
-                                 environment={**job.environment, "BUOY_POLLER": _other_poller()}))
-        elif engine:
-            skipped.append(skips.judge(Result(f"{BALANCER}.Engine", "skipped", "the kernel has no io_uring")))
-    return found, skipped
-
-
 def _run_job(job, calm, options):
     start = time.monotonic()
     if options.limit:
@@ -107,7 +84,7 @@ def run(tier, cases, options):
     with processes.nothing_left():
         if tier in SCRIPTS:
             return [_run_script(tier)]
-        planned, results = _with_other_poller(jobs(tier, cases))
+        planned, results = jobs(tier, cases), []
         calm = tier in ("realtime", "compare") and not options.once
         if not processes.can_isolate():
             print("no network namespace can be made: one test program at a time")

@@ -1,4 +1,3 @@
-using Buoy.Balancer.Engine.Io;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Control;
@@ -22,20 +21,13 @@ internal static class BalancerVersion
         + $"Built with multi-threading support (default={Environment.ProcessorCount}).\n"
         + $"Running on OpenSSL version : {TlsVersion}"
         + "\n\n"
-        + "Available polling systems :\n   io_uring : pref=400,  test result "
-        + $"{IoUringTestResult}\n"
-        + "      epoll : pref=300,  test result OK\n"
-        + $"Total: 2, will use {PollerName}.\n\n"
+        + "Available polling systems :\n      epoll : pref=300,  test result OK\nTotal: 1, will use epoll.\n\n"
         + "Available services : prometheus-exporter\n\n"
         + "Available filters :\n\t[CACHE] cache\n\t[COMP] compression\n\t[TRACE] trace";
 
     private static char QuicSign => Linux.Ngtcp2.Problem is null ? '+' : '-';
 
     private static string TlsVersion => Tls.TlsLibrary.Version is { } tls ? $"OpenSSL {tls}" : "none is installed";
-
-    private static string IoUringTestResult => Linux.IoUring.IsAllowed() ? "OK" : "FAILED";
-
-    private static string PollerName => Pollers.Usual == PollerKind.IoUring ? "io_uring" : "epoll";
 
     public const string Usage =
         """

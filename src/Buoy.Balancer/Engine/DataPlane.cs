@@ -44,26 +44,19 @@ public sealed class DataPlane : IDataPlane
         _state = state;
         _plane = new Plane(state, logs, local, channels);
         _shared = new SharedListeners(state.Config);
-        _shards = OpenShards(Pollers.Choose(state.Config.Global));
+        _shards = OpenShards();
         _plane.Mailboxes = [.. _shards];
         _plane.Splices = SpliceDaemonClient.Open(_plane);
     }
 
-    /// <summary>
-    /// Pollers are opened here, before the process drops its privileges, because io_uring may be forbidden to the later
-    /// user or count against that user's locked memory. If io_uring is not available, all shards use epoll, unless
-    /// io_uring is forced.
-    /// </summary>
-    private IShard[] OpenShards(PollerKind poller)
+    private IShard[] OpenShards()
     {
         var shards = new List<IShard>(_state.Shards);
         try
         {
             for (int i = 0; i < _state.Shards; i++)
             {
-                shards.Add(poller == PollerKind.IoUring
-                    ? new Shard<UringPoller>(_plane, i)
-                    : new Shard<EpollPoller>(_plane, i));
+                shards.Add(new Shard(_plane, i));
                 shards[i].Open();
             }
 
@@ -72,13 +65,8 @@ public sealed class DataPlane : IDataPlane
         catch (LinuxException)
         {
             shards.ForEach(static s => s.Dispose());
-            if (poller == PollerKind.Epoll || Pollers.Forced == poller)
-            {
-                throw;
-            }
+            throw;
         }
-
-        return OpenShards(PollerKind.Epoll);
     }
 
     /// <inheritdoc/>

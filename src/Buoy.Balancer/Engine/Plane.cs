@@ -106,7 +106,7 @@ internal interface IMailbox
     bool TryLend(BorrowRequest loan) => false;
 }
 
-/// <summary>A shard, whatever poller it uses.</summary>
+/// <summary>A shard, as the control thread uses it.</summary>
 internal interface IShard : IMailbox, IDisposable
 {
     /// <summary>Opens the poller. Throws <see cref="Linux.LinuxException"/> where the kernel refuses it.</summary>

@@ -22,8 +22,7 @@ namespace Buoy.Balancer.Engine;
 /// earlier iteration, (5) fire the due timers, (6) send the queued output, (7) free the closed connections. They are
 /// not freed earlier, because the batch may still hold events for them.
 /// </summary>
-internal sealed unsafe class Shard<TPoller> : IShard
-    where TPoller : struct, IPoller
+internal sealed unsafe class Shard : IShard
 {
     private const int MaxEvents = 256;
 
@@ -40,15 +39,15 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly StickPersistence _sticks;
     private readonly ServerChooser _chooser;
     private readonly StreamWakeups _wakeups;
-    private readonly SideLinks<TPoller> _sides;
+    private readonly SideLinks _sides;
     private readonly SessionList _sessions;
     private readonly BlockedClients _blocked;
-    private readonly SplicedStreams<TPoller> _spliced;
-    private readonly Wire<TPoller> _wire;
-    private readonly ConnectionPool<TPoller> _pool;
-    private readonly Acceptor<TPoller> _acceptor;
+    private readonly SplicedStreams _spliced;
+    private readonly Wire _wire;
+    private readonly ConnectionPool _pool;
+    private readonly Acceptor _acceptor;
     private readonly IMultiplexer _multiplexer;
-    private readonly StreamFlow<TPoller> _flow;
+    private readonly StreamFlow _flow;
     private readonly TransportHost _host;
     private IShardTransport? _transport;
 
@@ -90,45 +89,45 @@ internal sealed unsafe class Shard<TPoller> : IShard
         streams.Run?.Wakeups = _wakeups;
         _sessions = new SessionList(_shard, deadlines, destinations);
         _blocked = new BlockedClients(_shard, streams);
-        _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
+        _wire = new Wire(_shard, _work, _wheel, _runQueue);
         streams.Run?.CacheBuffer.Unsent = () => _wire.LargeBytes;
-        _sides = new SideLinks<TPoller>(_shard, streams, _wheel, _runQueue, _work, _wire, _chooser, queue);
+        _sides = new SideLinks(_shard, streams, _wheel, _runQueue, _work, _wire, _chooser, queue);
         var carried = new MultiplexedStreams(_shard, _work, destinations, streams, deadlines, _runQueue);
-        _multiplexer = new Http2Streams<TPoller>(
+        _multiplexer = new Http2Streams(
             _shard, _work, carried, deadlines, new Http2Pool(_shard, names, sockets), _wire, _wheel, _runQueue);
         if (plane.Transport is not null)
         {
             _multiplexer = new CompositeMultiplexer(_multiplexer);
         }
 
-        _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _multiplexer, _wire, _wheel);
-        _acceptor = new Acceptor<TPoller>(_shard, destinations, sockets, _wire, _wheel, _runQueue);
-        var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue, _wheel);
-        var hedges = new HedgedConnects<TPoller>(_shard, _chooser, sockets, names, _wire, _wheel, streams);
-        var path = new ServerConnector<TPoller>(
+        _pool = new ConnectionPool(_shard, destinations, sockets, names, _multiplexer, _wire, _wheel);
+        _acceptor = new Acceptor(_shard, destinations, sockets, _wire, _wheel, _runQueue);
+        var relay = new Relay(_shard, _work, streams, _wire, _runQueue, _wheel);
+        var hedges = new HedgedConnects(_shard, _chooser, sockets, names, _wire, _wheel, streams);
+        var path = new ServerConnector(
             _shard, _work, destinations, streams, accounts, _sticks, _chooser, queue, sockets, names, deadlines, heads,
             _wire, _pool, _multiplexer, hedges, _sides);
-        var http = new Http1<TPoller>(
+        var http = new Http1(
             _shard, _work, streams, accounts, _cookies, _chooser, deadlines, heads, _wire, relay);
-        var httpRules = new HttpRules<TPoller>(
+        var httpRules = new HttpRules(
             _shard, _work, streams, accounts, _sticks, _cookies, deadlines, filters, stage, _wire, _runQueue);
-        var tcpRules = new TcpRules<TPoller>(
+        var tcpRules = new TcpRules(
             _shard, _work, streams, accounts, _sticks, deadlines, stage, _wire, _runQueue);
-        var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
-        var local = new LocalResponder<TPoller>(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
-        var spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, accounts,
-            new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
+        var replies = new Replies(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
+        var local = new LocalResponder(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
+        var spliced = new SplicedStreams(_shard, streams, deadlines, _wire, accounts,
+            new AdoptedStreams(_shard, _acceptor, accounts, _sessions, destinations));
         _spliced = spliced;
         var sampler = new RequestSampler(_shard, _work, destinations, streams);
-        var pauses = new PauseResponder<TPoller>(_shard, _work, accounts, pages, replies, _wire);
-        var exchange = new HttpExchange<TPoller>(
+        var pauses = new PauseResponder(_shard, _work, accounts, pages, replies, _wire);
+        var exchange = new HttpExchange(
             _shard, _work, streams, accounts, _sticks, pages, sampler, _wire, path, http, httpRules, pauses);
-        var start = new SessionStart<TPoller>(
+        var start = new SessionStart(
             _shard, _work, destinations, streams, accounts, deadlines, stage, _wire, _runQueue, tcpRules);
-        _flow = new StreamFlow<TPoller>(
+        _flow = new StreamFlow(
             _shard, _work, streams, accounts, _chooser, queue, deadlines, filters, _wire, _runQueue, _pool, hedges,
             relay, path, http, _multiplexer, tcpRules, exchange, start, replies, local, spliced, _acceptor);
-        _host = new TransportHost<TPoller>(_shard, carried, destinations, _wire, _acceptor, _flow);
+        _host = new TransportHost(_shard, carried, destinations, _wire, _acceptor, _flow);
     }
 
     /// <inheritdoc/>
@@ -241,12 +240,6 @@ internal sealed unsafe class Shard<TPoller> : IShard
             int n = Wait(events, _runQueue.IsEmpty ? (int)Math.Min((uint)_wheel.NextWait(_shard.Now), longest) : 0);
             _isWaiting = false;
             _shard.Now = MonotonicMs();
-            Link* gone;
-            while ((gone = _wire.Delivered()) != null)
-            {
-                Serve(gone, Cause.Gone);
-            }
-
             for (int i = 0; i < n; i++)
             {
                 Serve((Link*)events[i].Key, Cause.Event, events[i].Events);
@@ -273,6 +266,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     Serve(gone, Cause.Gone);
                 }
 
+                Link* gone;
                 while ((gone = _wire.DeliverAll()) != null)
                 {
                     Serve(gone, Cause.Gone);
@@ -280,7 +274,6 @@ internal sealed unsafe class Shard<TPoller> : IShard
             }
             while (_multiplexer.HasMore);
 
-            _wire.HandOver();
             _wire.FreeDead();
         }
 
@@ -292,8 +285,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     private int Wait(Readiness* events, int timeoutMs)
     {
-        bool lendsMeanwhile = TPoller.ReleasesWhileWaiting && _shard.Plane.SharesIdle;
-        if (!lendsMeanwhile)
+        if (!_shard.Plane.SharesIdle)
         {
             return _wire.Wait(events, MaxEvents, timeoutMs);
         }

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Buoy.Balancer.Acme;
 using Buoy.Balancer.Configuration;
@@ -19,6 +20,7 @@ using Buoy.Http.FastCgi;
 using Buoy.Http.Http2;
 using Buoy.Http.Http3;
 using Buoy.Linux;
+using Buoy.Linux.Sockets;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Tests.Channels;
@@ -27,24 +29,32 @@ namespace Buoy.Balancer.Tests.Channels;
 internal sealed unsafe class ChannelRig : IDisposable
 {
     private readonly Stack<IDisposable> _owned = new();
-    private readonly Wire<ScriptedPoller> _wire;
-    private readonly SideLinks<ScriptedPoller> _services;
+    private readonly Wire _wire;
+    private readonly SideLinks _services;
     private readonly ServerConfig _server;
+    private readonly Socket _peer;
+
+    /// <summary>What the peer has sent, and the socket has had no room for.</summary>
+    private readonly ByteQueue _waiting = new();
     private IChannel? _channel;
 
     /// <param name="layers">The channels' names, from the socket upwards.</param>
     public ChannelRig(IEnumerable<string> layers)
     {
+        var (own, peer) = DescriptorPassing.SocketPair();
+        _ = SocketOf(own);
+        _peer = SocketOf(peer);
+        Arrive = Send;
         var harness = Own(new Harness([1]));
         var state = new BalancerState(harness.Config, Own(new Counters(1, 2, 1, 1)), Own(new ServerTable(1)), 1);
         var shard = new ShardContext(new Plane(state, harness.Logs, null), 0);
         var (work, wheel, queue) = (Own(new Workspace(shard.Config.Global)), new TimerWheel(0), new RunQueue());
-        _wire = Own(new Wire<ScriptedPoller>(shard, work, wheel, queue));
-        _wire.Open();
+        _wire = Own(new Wire(shard, work, wheel, queue));
+        _wire.Begin();
         var streams = new RuleStreams(shard, work, new ClientDestinations(shard));
         _services = new(shard, streams, wheel, queue, work, _wire, new(shard, work, streams), new(shard, streams));
         _server = shard.Config.Servers[0];
-        Link = _wire.TakeServer(-1, 0, kept: true);
+        Link = _wire.TakeServer(own, 0, kept: true);
         foreach (string layer in layers)
         {
             _wire.Carry(Link, _channel = layer switch
@@ -67,21 +77,38 @@ internal sealed unsafe class ChannelRig : IDisposable
 
     public Link* Link { get; }
 
-    public Wire<ScriptedPoller> Wire => _wire;
+    public Wire Wire => _wire;
 
     /// <summary>Turns a part of the body into the bytes that the peer sends for it.</summary>
     public Func<byte[], byte[]> Encode { get; private set; } = static bytes => bytes;
 
     /// <summary>Takes any part of those bytes.</summary>
-    public Action<ReadOnlySpan<byte>> Arrive { get; private set; } = ScriptedPoller.Unread.Append;
+    public Action<ReadOnlySpan<byte>> Arrive { get; private set; }
 
     public int Read(Span<byte> into)
     {
         fixed (byte* p = into)
         {
-            return (int)_wire.Read(Link, p, into.Length);
+            int read = (int)_wire.Read(Link, p, into.Length);
+            if (_waiting.Length > 0)
+            {
+                // These bytes arrive only now, so they come with an event.
+                Send([]);
+                Link->Flags |= LinkFlags.ReadReady;
+            }
+
+            return read;
         }
     }
+
+    /// <summary>Takes what has reached the peer.</summary>
+    public byte[] TakeSent()
+    {
+        byte[] sent = new byte[_peer.Available];
+        return sent.Length == 0 ? sent : sent[.._peer.Receive(sent)];
+    }
+
+    public void EndSending() => _peer.Shutdown(SocketShutdown.Send);
 
     public void Dispose()
     {
@@ -98,6 +125,14 @@ internal sealed unsafe class ChannelRig : IDisposable
         return value;
     }
 
+    private Socket SocketOf(int fd) => Own(new Socket(new SafeSocketHandle(fd, ownsHandle: true)) { Blocking = false });
+
+    private void Send(ReadOnlySpan<byte> bytes)
+    {
+        _waiting.Append(bytes);
+        _waiting.Skip(_peer.Send(_waiting.Bytes, SocketFlags.None, out _));
+    }
+
     private TlsChannel Tls()
     {
         var (store, settings) = (new CertificateStore(), new TlsServerSettings());
@@ -109,8 +144,7 @@ internal sealed unsafe class ChannelRig : IDisposable
         var channel = new TlsChannel(Own(entrance.Open(trays)), trays, _wire.SocketOf(Link));
         while (channel.Open() == -DataSyscalls.EAGAIN)
         {
-            peer.Put(ScriptedPoller.Sent.Bytes);
-            ScriptedPoller.Sent.Clear();
+            peer.Put(TakeSent());
             Assert.NotEqual(HandshakeState.Failed, peer.Handshake());
             Arrive(peer.Take());
         }

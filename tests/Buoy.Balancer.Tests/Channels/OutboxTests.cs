@@ -10,11 +10,9 @@ public sealed unsafe class OutboxTests
         for (byte message = 1; message <= 3; message++)
         {
             Assert.True(rig.Wire.Send(rig.Link, &message, 1));
+            Assert.Empty(rig.TakeSent());
             Assert.True(rig.Wire.DeliverAll() == null);
-            Assert.Equal(0, ScriptedPoller.Sent.Length);
+            Assert.Equal([message], rig.TakeSent());
         }
-
-        rig.Wire.HandOver();
-        Assert.Equal([1, 2, 3], ScriptedPoller.Sent.Bytes.ToArray());
     }
 }

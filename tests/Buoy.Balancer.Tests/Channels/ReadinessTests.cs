@@ -59,7 +59,7 @@ public sealed unsafe class ReadinessTests
     {
         using var rig = new ChannelRig(layers.Split(' '));
         rig.Arrive(rig.Encode([1]).AsSpan(0, 3));
-        ScriptedPoller.HasEnded = true;
+        rig.EndSending();
         rig.Link->Flags |= LinkFlags.ReadReady | LinkFlags.ReadHangUp;
         Assert.Equal(expected, rig.Read(new byte[100]));
     }

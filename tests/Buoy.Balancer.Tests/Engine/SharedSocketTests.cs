@@ -18,11 +18,11 @@ public sealed class SharedSocketTests
         using var backend = Backend.Echo();
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Connect(System.Net.IPAddress.Loopback, backend.Port);
-        var poller = default(EpollPoller);
+        var poller = default(Poller);
         poller.Open();
         poller.Begin();
         int fd = fcntl((int)socket.Handle, F_DUPFD_CLOEXEC, 0);
-        int watched = poller.Watch(fd, key: 1, connecting: false);
+        int watched = poller.Watch(fd, key: 1);
         poller.CloseDescriptor(fd);
         Readiness ready;
         int events = poller.Wait(&ready, 1, 0);

@@ -122,8 +122,8 @@ public sealed class TcpTests
     public void Bursts_ThatFillTheBufferTurnAfterTurn_AreSpliced(string turns, bool spliced)
     {
         int count = turns.Split(' ').SelectMany(static turn => turn.Index()).Aggregate(0, static (before, read) =>
-            Relay<EpollPoller>.FullReadsAfter(before, full: read.Item == 'F', first: read.Index == 0));
-        Assert.Equal(spliced, count >= Relay<EpollPoller>.SpliceAfter);
+            Relay.FullReadsAfter(before, full: read.Item == 'F', first: read.Index == 0));
+        Assert.Equal(spliced, count >= Relay.SpliceAfter);
     }
 
     private static long Largest(string sysctl) =>

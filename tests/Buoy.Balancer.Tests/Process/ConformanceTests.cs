@@ -25,8 +25,8 @@ public sealed class ConformanceTests
 
     [Fact]
     [Long(Tier.Soak)]
-    public void Table_OfEndings_With16ThreadsAndEpoll_HasOnlyAcceptedDifferences() =>
-        Compare(["endings"], ("THREADS", "16"), ("BUOY_POLLER", "epoll"));
+    public void Table_OfEndings_With16Threads_HasOnlyAcceptedDifferences() =>
+        Compare(["endings"], ("THREADS", "16"));
 
     [Fact]
     [Long(Tier.Compare)]
@@ -34,15 +34,11 @@ public sealed class ConformanceTests
 
     [Fact]
     [Long(Tier.Soak)]
-    public void Table_OfLimits_WithEpoll_HasOnlyAcceptedDifferences() => Compare(["limits"], ("BUOY_POLLER", "epoll"));
+    public void Table_OfLimits_InFull_HasOnlyAcceptedDifferences() => Compare("limits");
 
     [Fact]
     [Long(Tier.Compare)]
     public void Table_OfCloses_HasOnlyAcceptedDifferences() => Compare("closes");
-
-    [Fact]
-    [Long(Tier.Soak)]
-    public void Table_OfCloses_WithEpoll_HasOnlyAcceptedDifferences() => Compare(["closes"], ("BUOY_POLLER", "epoll"));
 
     [Fact]
     [Long(Tier.Compare)]

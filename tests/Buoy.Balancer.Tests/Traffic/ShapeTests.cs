@@ -18,8 +18,7 @@ public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
                 .Select(static name => $"examples/{name}.cfg")).Append(Ties);
 
     /// <summary>The files take turns, so that the gate sees each of these in its time.</summary>
-    private static readonly string[][] Machines =
-        [["--threads=16", "--poller=epoll"], [], ["--threads=16"], ["--poller=epoll"]];
+    private static readonly string[][] Machines = [["--threads=16"], []];
 
     public static TheoryData<string> Shapes => [.. Files];
 
@@ -34,7 +33,7 @@ public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
 
     [Theory, MemberData(nameof(Shapes))]
     [Long(Tier.Soak)]
-    public void Shape_With16ThreadsAndEpoll_IsAsInTheOriginal(string shape)
+    public void Shape_With16Threads_IsAsInTheOriginal(string shape)
     {
         string ours = RequireBoth();
         runs.Require("16 threads", Files, shape, file => Difference(ours, file, Machines[0]));

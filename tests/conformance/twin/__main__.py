@@ -26,7 +26,6 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--share", action="append", default=[], help="a further path that the programs need")
     parser.add_argument("--plant", type=int, help="hide this line from Buoy, to see that the twin notices")
     parser.add_argument("--threads", type=int, help="Buoy's nbthread, unless the file has one")
-    parser.add_argument("--poller", choices=["epoll", "io_uring"], help="Buoy's poller")
     parser.add_argument("--verbose", action="store_true", help="print an example of each harmless kind too")
     return parser.parse_args()
 
@@ -46,8 +45,6 @@ def main(options: argparse.Namespace, out: str) -> int:
     planted = "\n".join("" if n == options.plant else line for n, line in enumerate(config.text.split("\n"), 1))
     if options.threads and not any(words[0] == "nbthread" for words in config.lines):
         planted += f"global\n nbthread {options.threads}\n"
-    if options.poller:
-        config.env["BUOY_POLLER"] = options.poller
     runs = {
         "first": (config.marked(), haproxy),
         "buoy": (planted, buoy),

@@ -144,11 +144,12 @@ def test_networking_is_restarted(scene):
         node.shell("systemctl restart networking")
 
 
-@pytest.mark.logs("io_uring_setup")
+@pytest.mark.logs("chroot")
 @slip
-def test_standby_is_refused_its_poller(scene):
+def test_standby_is_refused_its_chroot(scene):
     """Its files are valid, so only the standby balancer's real start shows the fault."""
-    _, passive = setups.booted(scene)
-    passive.write("/etc/systemd/system/buoy.service.d/poller.conf",
-                  "[Service]\nEnvironment=BUOY_POLLER=io_uring\nSystemCallFilter=~io_uring_setup:ENOMEM\n")
+    active, passive = setups.booted(scene)
+    scene.edit(active, "global\n", "global\n  chroot /var/lib/haproxy\n")
+    active.shell("buoy apply --yes")
+    passive.write("/etc/systemd/system/buoy.service.d/filter.conf", "[Service]\nSystemCallFilter=~chroot:ENOMEM\n")
     passive.shell("systemctl daemon-reload; systemctl restart buoy")

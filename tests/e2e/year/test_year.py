@@ -2,7 +2,6 @@
 import functools
 import os
 import random
-import re
 
 import pytest
 
@@ -25,13 +24,6 @@ def prepare(name):
         release(RELEASES[-1])
 
 
-def uses_io_uring(node):
-    pid = re.search(r"(?m)^Pid: (\d+)", runtime(node, "show info"))[1]
-    descriptors = node.shell(f"ls -l /proc/{pid}/fd || true")
-    assert "[eventpoll]" in descriptors
-    return "[io_uring]" in descriptors
-
-
 @pytest.mark.limit(2400)
 @pytest.mark.parametrize("name", [
     pytest.param(name, marks=[pytest.mark.prepare(call=functools.partial(prepare, name)), *MARKS.get(name, [])])
@@ -52,7 +44,6 @@ def test_year(name, request, record_property):
         pair.check("the way in")
         if pair.runner is Runner.CLUSTER:
             assert f"Nbthread: {way.threads}\n" in runtime(pair.roles()[0], "show info")
-            assert way.poller != "epoll" or not uses_io_uring(pair.roles()[0])
         pair.add_probe()
         pair.add_recipient()
         steps.live(pair, first)

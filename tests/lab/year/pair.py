@@ -48,7 +48,6 @@ class Way:
     # A connection to port 6443 outlives its node.
     protects: bool = False
     suite: str = DEBIAN_13
-    poller: str = "epoll"
     threads: int = 16
     interfaces: int = 1
     # All nodes are active: "segment" or "bgp".
@@ -89,7 +88,7 @@ class Pair(Site):
     def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
         node = super().machine(number, [images.socat(self.suite), *layers], bpf)
         node.write("/etc/systemd/system.conf.d/machine.conf", "[Manager]\nDefaultEnvironment="
-                   f"BUOY_POLLER={self.way.poller} DOTNET_PROCESSOR_COUNT={self.way.threads}\n")
+                   f"DOTNET_PROCESSOR_COUNT={self.way.threads}\n")
         # The image has nginx's common files, which enable its unit.
         node.file("/etc/systemd/system/multi-user.target.wants/nginx.service").unlink(missing_ok=True)
         return node

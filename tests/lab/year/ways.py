@@ -235,9 +235,9 @@ WAYS = {
     "web-site": Way(web_site, protocols=("http", "h2"), has_belongings=True),
     "nginx": Way(own_nginx, Runner.SYSTEMD, ("http",)),
     "keepalived-haproxy": Way(keepalived_with_haproxy, Runner.SYSTEMD, BOTH),
-    "keepalived-built-in": Way(keepalived_to_built_in, Runner.SYSTEMD, BOTH, poller="io_uring"),
+    "keepalived-built-in": Way(keepalived_to_built_in, Runner.SYSTEMD, BOTH),
     "crmsh": Way(pacemaker_by_crmsh, Runner.RESOURCE, BOTH),
     "pcs": Way(pacemaker_by_pcs, Runner.RESOURCE, BOTH, suite=DEBIAN_12),
-    "last-release": Way(last_release, protocols=("api",), protects=True, poller="io_uring", threads=2),
+    "last-release": Way(last_release, protocols=("api",), protects=True, threads=2),
     **{f"all-active-{form}": active.way_of(form) for form in active.FORMS},
 }

@@ -45,11 +45,10 @@ internal unsafe struct Listener
 /// <summary>
 /// Step 1: accepts clients from a shard's listeners in batches, enforces limits, and pauses listeners.
 /// </summary>
-internal sealed unsafe class Acceptor<TPoller>(
-    ShardContext shard, ClientDestinations destinations, ServerSockets sockets, Wire<TPoller> wire, TimerWheel wheel,
+internal sealed unsafe class Acceptor(
+    ShardContext shard, ClientDestinations destinations, ServerSockets sockets, Wire wire, TimerWheel wheel,
     RunQueue runQueue)
     : IDisposable
-    where TPoller : struct, IPoller
 {
     /// <summary>Most connections that a listener takes in one event loop iteration.</summary>
     private const int AcceptBatch = Admissions.MaxClaim;
@@ -71,7 +70,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     private readonly LinkSlab _clients = shard.Clients;
     private readonly ClientDestinations _destinations = destinations;
     private readonly ServerSockets _sockets = sockets;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly TimerWheel _wheel = wheel;
     private readonly RunQueue _runQueue = runQueue;
     private readonly ClientCensus _census = new(shard.Plane.State.Tallies);

@@ -17,11 +17,10 @@ namespace Buoy.Balancer.Engine.Clients;
 /// Handles what comes before a client's first byte of data: the connection rules, a PROXY header, and the session
 /// rules.
 /// </summary>
-internal sealed unsafe class SessionStart<TPoller>(
+internal sealed unsafe class SessionStart(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams,
     SessionAccounting accounts, Deadlines deadlines,
-    RuleStage stage, Wire<TPoller> wire, RunQueue runQueue, TcpRules<TPoller> rules)
-    where TPoller : struct, IPoller
+    RuleStage stage, Wire wire, RunQueue runQueue, TcpRules rules)
 {
     private readonly ShardContext _shard = shard;
     private readonly BalancerConfig _config = shard.Config;
@@ -32,9 +31,9 @@ internal sealed unsafe class SessionStart<TPoller>(
     private readonly SessionAccounting _accounts = accounts;
     private readonly Deadlines _deadlines = deadlines;
     private readonly RuleStage _stage = stage;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
-    private readonly TcpRules<TPoller> _rules = rules;
+    private readonly TcpRules _rules = rules;
 
     /// <summary>Called when a client's connection has been accepted.</summary>
     public Outcome Begin(Stream* c)
@@ -95,7 +94,7 @@ internal sealed unsafe class SessionStart<TPoller>(
 
     /// <summary>
     /// Continues the handshake of the client's channel. The negotiated protocol is known when the stream begins
-    /// (<see cref="Wire{TPoller}.ProtocolOf"/>).
+    /// (<see cref="Wire.ProtocolOf"/>).
     /// </summary>
     private Outcome OpenChannel(Stream* c)
     {

@@ -8,11 +8,10 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine.Extensions;
 
 /// <summary>Reads and writes for a shard's side links, and calls their owners' <see cref="SideLink.OnTurn"/>.</summary>
-internal sealed unsafe class SideLinks<TPoller>(
-    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, Workspace work, Wire<TPoller> wire,
+internal sealed unsafe class SideLinks(
+    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, Workspace work, Wire wire,
     ServerChooser chooser, ServerQueue queue)
     : ShardServices(context, streams, wheel, runQueue, chooser, queue)
-    where TPoller : struct, IPoller
 {
     private readonly Dictionary<int, SideLink> _owners = [];
 
@@ -40,7 +39,7 @@ internal sealed unsafe class SideLinks<TPoller>(
         {
             int result = path is null ? connect(fd, &target, size) : Sockets.ConnectUnix(fd, path);
             bool isConnecting = result == 0 || Context.Errno == EINPROGRESS;
-            if (isConnecting && wire.Watch(link, connecting: true))
+            if (isConnecting && wire.Watch(link))
             {
                 return;
             }

@@ -36,7 +36,7 @@ internal unsafe interface IChannel
 
     /// <summary>
     /// Whether, after a short read, the channel itself still holds bytes, an end of file or an error. This does not
-    /// cover its socket, which <see cref="Wire{TPoller}"/> keeps track of.
+    /// cover its socket, which <see cref="Wire"/> keeps track of.
     /// </summary>
     bool HasMore { get; }
 
@@ -69,7 +69,7 @@ internal unsafe interface IChannel
     void Close();
 }
 
-/// <summary>The socket beneath a channel. Its methods behave like those of <see cref="IPoller"/>.</summary>
+/// <summary>The socket beneath a channel. Its methods behave like those of <see cref="Poller"/>.</summary>
 internal unsafe interface IUnderlyingSocket
 {
     nint Receive(byte* into, nint length);

@@ -4,7 +4,7 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine.Io;
 
 /// <summary>
-/// Decides how a server socket is closed. <see cref="Wire{TPoller}"/> calls it for each socket that it closes.
+/// Decides how a server socket is closed. <see cref="Wire"/> calls it for each socket that it closes.
 /// <para>
 /// The side that sends the first FIN keeps its port in TIME_WAIT for a minute. With the kernel's defaults, 470 such
 /// closes a second use up all ports towards one server. So:

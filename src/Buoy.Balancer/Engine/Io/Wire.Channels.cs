@@ -17,7 +17,7 @@ internal enum SocketRead : byte
 /// Sends and receives either directly on a plain socket or through a link's channel. A link's buffered output
 /// (<see cref="Link.Out"/>, the outbox) has not been through its channel yet.
 /// </content>
-internal sealed unsafe partial class Wire<TPoller>
+internal sealed unsafe partial class Wire
 {
     /// <summary>The most handshake steps in one event loop iteration.</summary>
     private const int MaxOpened = 8;
@@ -27,7 +27,7 @@ internal sealed unsafe partial class Wire<TPoller>
     /// <summary>The result of the last socket read during the latest <see cref="Receive"/> from a channel.</summary>
     private SocketRead _lastRead;
 
-    private sealed class UnderlyingSocket(Wire<TPoller> wire, int fd) : IUnderlyingSocket
+    private sealed class UnderlyingSocket(Wire wire, int fd) : IUnderlyingSocket
     {
         public void Reuse(int descriptor) => fd = descriptor;
 
@@ -145,7 +145,7 @@ internal sealed unsafe partial class Wire<TPoller>
 
     private const int SpillLimit = 4096;
 
-    /// <inheritdoc cref="IPoller.Receive"/>
+    /// <inheritdoc cref="Poller.Receive"/>
     public nint Receive(Link* c, byte* into, nint want)
     {
         if (c->Has(LinkFlags.Channeled))
@@ -172,7 +172,7 @@ internal sealed unsafe partial class Wire<TPoller>
         }
     }
 
-    /// <inheritdoc cref="IPoller.Send"/>
+    /// <inheritdoc cref="Poller.Send"/>
     private nint Put(Link* to, byte* data, nint length, bool more = false)
     {
         if (to->Has(LinkFlags.Channeled))

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Engine.Io;
 /// parcel) counts as sent. Whatever follows it on the same connection (a splice, a shutdown, a close) must first call
 /// <see cref="Deliver"/>.
 /// </content>
-internal sealed unsafe partial class Wire<TPoller>
+internal sealed unsafe partial class Wire
 {
     /// <summary>Largest message that is worth a copy, bytes.</summary>
     public const int PostLimit = 16384;
@@ -36,12 +36,6 @@ internal sealed unsafe partial class Wire<TPoller>
 
     /// <summary>The next parcel that <see cref="DeliverAll"/> looks at.</summary>
     private int _next;
-
-    /// <summary>
-    /// The number of messages submitted with the last wait, if some were not sent completely. It is 0 if all were, as
-    /// far as is known.
-    /// </summary>
-    private int _delivered;
 
     /// <summary>
     /// Queues a message for the end of the event loop iteration. Returns false if it must be sent at once.
@@ -130,9 +124,7 @@ internal sealed unsafe partial class Wire<TPoller>
         int sent = (int)Math.Max(0, result);
         to->Flags &= ~LinkFlags.WriteReady;
         Append(to, data + sent, parcel.Length - sent);
-
-        // A deferred send arms no poll for writability. The direct send in Flush does.
-        return !TPoller.SendsTogether || Flush(to) != SendResult.Gone;
+        return true;
     }
 
     private void DropParcel(Link* to)
@@ -154,77 +146,15 @@ internal sealed unsafe partial class Wire<TPoller>
         while (_next < _parcelCount)
         {
             var to = _parcels[_next++].To;
-            if (to != null && (!TPoller.SendsTogether || to->Has(LinkFlags.Channeled)) && !Deliver(to))
+            if (to != null && !Deliver(to))
             {
                 return to;
             }
         }
 
         _next = 0;
-        if (!TPoller.SendsTogether)
-        {
-            _parcelCount = 0;
-            _outboxUsed = 0;
-        }
-
-        return null;
-    }
-
-    /// <summary>
-    /// Leaves the remaining messages to be sent with the next wait. Call it once per event loop iteration, after all
-    /// other sends and closes.
-    /// </summary>
-    public void HandOver()
-    {
-        for (int i = 0; TPoller.SendsTogether && i < _parcelCount; i++)
-        {
-            if (_parcels[i].To != null)
-            {
-                _parcels[i].To->Parcel = 0;
-                _poller.SendLater(_parcels[i].To->Fd, _outbox + _parcels[i].Offset, _parcels[i].Length, i);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Called after the wait that submitted the messages. Like <see cref="DeliverAll"/>, it returns the next failed
-    /// connection, or null.
-    /// </summary>
-    public Link* Delivered()
-    {
-        if (!TPoller.SendsTogether)
-        {
-            return null;
-        }
-
-        while (_poller.TakeUnsent(out int number, out nint result))
-        {
-            if (_delivered == 0)
-            {
-                _delivered = _parcelCount;
-            }
-
-            var to = _parcels[number].To;
-            if (!to->Has(LinkFlags.Dead) && !IsPending(to, _parcels[number], result))
-            {
-                return to;
-            }
-        }
-
-        if (_delivered == 0)
-        {
-            _parcelCount = 0;
-            _outboxUsed = 0;
-            return null;
-        }
-
-        // Handling the failures may have queued more messages after these, so the outbox cannot be reset.
-        for (int i = 0; i < _delivered; i++)
-        {
-            _parcels[i].To = null;
-        }
-
-        _delivered = 0;
+        _parcelCount = 0;
+        _outboxUsed = 0;
         return null;
     }
 

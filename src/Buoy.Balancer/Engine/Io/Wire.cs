@@ -21,9 +21,8 @@ internal enum SendResult : byte
 /// does not fit, and closes. Only this class talks to the poller. It knows nothing of streams: it reports the result of
 /// a send to the caller, and never ends a stream itself.
 /// </summary>
-internal sealed unsafe partial class Wire<TPoller>(
+internal sealed unsafe partial class Wire(
     ShardContext shard, Workspace work, TimerWheel wheel, RunQueue runQueue) : IDisposable
-    where TPoller : struct, IPoller
 {
     /// <summary>
     /// The most reads per connection in one event loop iteration. A connection with more data waits in the run queue.
@@ -43,7 +42,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     private readonly LinkSlab _plain = new(Link.PlainSize);
     private readonly BufferPool _buffers = new();
     private readonly PipePool _pipes = new(shard);
-    private TPoller _poller = new();
+    private Poller _poller;
     private Link* _dead;
 
     /// <summary>The highest index of a reusable server connection, plus one.</summary>
@@ -52,31 +51,25 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// <inheritdoc cref="BufferPool.LargeBytes"/>
     public long LargeBytes => _buffers.LargeBytes;
 
-    /// <inheritdoc cref="IPoller.Open"/>
+    /// <inheritdoc cref="Poller.Open"/>
     public void Open() => _poller.Open();
 
-    /// <inheritdoc cref="IPoller.Begin"/>
+    /// <inheritdoc cref="Poller.Begin"/>
     public void Begin() => _poller.Begin();
 
     /// <summary>Closes the poller when the shard stops, or if it never started.</summary>
     public void End() => _poller.Close();
 
-    /// <inheritdoc cref="IPoller.Wait"/>
+    /// <inheritdoc cref="Poller.Wait"/>
     public int Wait(Readiness* into, int max, int timeoutMs) => _poller.Wait(into, max, timeoutMs);
 
-    /// <inheritdoc cref="IPoller.WatchReadable"/>
+    /// <inheritdoc cref="Poller.WatchReadable"/>
     public int WatchReadable(Link* c, WakeMode wakes = WakeMode.All) => _poller.WatchReadable(c->Fd, (nint)c, wakes);
 
     public void Unwatch(Link* c) => _poller.Unwatch(c->Fd);
 
     /// <summary>Registers a connection with the poller. Returns false if the kernel refuses.</summary>
-    public bool Watch(Link* c, bool connecting = false) => _poller.Watch(c->Fd, (nint)c, connecting) >= 0;
-
-    /// <summary>Unregisters a connection so that another shard can take it. Returns false if it must stay.</summary>
-    public bool Release(Link* c) => !c->Has(LinkFlags.Channeled) && _poller.Release(c->Fd);
-
-    /// <inheritdoc cref="IPoller.Settle"/>
-    public bool Settle(Link* c) => !c->Has(LinkFlags.Channeled) && _poller.Settle(c->Fd);
+    public bool Watch(Link* c) => _poller.Watch(c->Fd, (nint)c) >= 0;
 
     /// <param name="fd">Its descriptor.</param>
     /// <param name="server">The index of the server that it connects to.</param>
@@ -93,7 +86,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     // Receiving.
 
     /// <summary>
-    /// Reads like <see cref="IPoller.Receive"/>, and clears <see cref="LinkFlags.ReadReady"/> if the read shows that
+    /// Reads like <see cref="Poller.Receive"/>, and clears <see cref="LinkFlags.ReadReady"/> if the read shows that
     /// the connection is drained.
     /// </summary>
     public nint Read(Link* c, byte* into, nint want)

@@ -15,11 +15,10 @@ namespace Buoy.Balancer.Engine.Messages;
 /// Reads, validates and forwards message headers, whether they come from HTTP/1 or a multiplexed stream, and determines
 /// where bodies end.
 /// </summary>
-internal sealed unsafe class Http1<TPoller>(
+internal sealed unsafe class Http1(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, PersistenceCookies cookies,
     ServerChooser chooser,
-    Deadlines deadlines, ForwardedHeaders heads, Wire<TPoller> wire, Relay<TPoller> relay)
-    where TPoller : struct, IPoller
+    Deadlines deadlines, ForwardedHeaders heads, Wire wire, Relay relay)
 {
     /// <summary>
     /// Enough bytes for the headers of most responses. Only this much is read at first if a long body is expected.
@@ -40,8 +39,8 @@ internal sealed unsafe class Http1<TPoller>(
     private readonly ServerChooser _chooser = chooser;
     private readonly Deadlines _deadlines = deadlines;
     private readonly ForwardedHeaders _heads = heads;
-    private readonly Wire<TPoller> _wire = wire;
-    private readonly Relay<TPoller> _relay = relay;
+    private readonly Wire _wire = wire;
+    private readonly Relay _relay = relay;
 
     // Requests.
 
@@ -572,7 +571,7 @@ internal sealed unsafe class Http1<TPoller>(
             s->Flags |= LinkFlags.CloseAfter;
         }
 
-        bool bulky = c->ResponseBody.Kind == BodyKind.Length && c->ResponseBody.Left > Relay<TPoller>.SpliceFrom;
+        bool bulky = c->ResponseBody.Kind == BodyKind.Length && c->ResponseBody.Left > Relay.SpliceFrom;
         s->Set(LinkFlags.Bulky, bulky && !s->Has(LinkFlags.Filtered));
         if (headLength + body < have)
         {
@@ -606,7 +605,7 @@ internal sealed unsafe class Http1<TPoller>(
         if (s->Mode == InMode.Body && have == _work.ScratchSize && c->ResponseBody.Kind == BodyKind.Close)
         {
             // A body that fills the buffer is worth splicing from its second read on.
-            s->FullReads = Relay<TPoller>.SpliceAfter;
+            s->FullReads = Relay.SpliceAfter;
         }
 
         return Next.Answering;

@@ -17,12 +17,11 @@ namespace Buoy.Balancer.Engine.Messages;
 /// The steps of an HTTP exchange: a request and its response, or the failures that replace either. Each step returns
 /// how the stream continues.
 /// </summary>
-internal sealed unsafe class HttpExchange<TPoller>(
+internal sealed unsafe class HttpExchange(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
     LocalPages pages, RequestSampler sampler,
-    Wire<TPoller> wire, ServerConnector<TPoller> path, Http1<TPoller> http, HttpRules<TPoller> rules,
-    PauseResponder<TPoller> pauses)
-    where TPoller : struct, IPoller
+    Wire wire, ServerConnector path, Http1 http, HttpRules rules,
+    PauseResponder pauses)
 {
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
@@ -34,11 +33,11 @@ internal sealed unsafe class HttpExchange<TPoller>(
     private readonly StickPersistence _sticks = sticks;
     private readonly LocalPages _pages = pages;
     private readonly RequestSampler _sampler = sampler;
-    private readonly Wire<TPoller> _wire = wire;
-    private readonly ServerConnector<TPoller> _path = path;
-    private readonly Http1<TPoller> _http = http;
-    private readonly HttpRules<TPoller> _rules = rules;
-    private readonly PauseResponder<TPoller> _pauses = pauses;
+    private readonly Wire _wire = wire;
+    private readonly ServerConnector _path = path;
+    private readonly Http1 _http = http;
+    private readonly HttpRules _rules = rules;
+    private readonly PauseResponder _pauses = pauses;
 
     /// <summary>
     /// Step 3: handles a request whose complete headers are in the scratch buffer, perhaps followed by more bytes.

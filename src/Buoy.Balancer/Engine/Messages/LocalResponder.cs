@@ -16,10 +16,9 @@ namespace Buoy.Balancer.Engine.Messages;
 /// Handles requests that the balancer answers itself. It collects the body, has the response built outside the shard's
 /// thread, and receives it through the mailbox.
 /// </summary>
-internal sealed unsafe class LocalResponder<TPoller>(
+internal sealed unsafe class LocalResponder(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, Deadlines deadlines,
-    RuleStage stage, ResponseFilterStage filters, Wire<TPoller> wire)
-    where TPoller : struct, IPoller
+    RuleStage stage, ResponseFilterStage filters, Wire wire)
 {
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
@@ -33,7 +32,7 @@ internal sealed unsafe class LocalResponder<TPoller>(
     private readonly Deadlines _deadlines = deadlines;
     private readonly RuleStage _stage = stage;
     private readonly ResponseFilterStage _filters = filters;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
 
     /// <summary>The requests in progress, by the index of the client's connection.</summary>
     private readonly Dictionary<int, Pending> _pending = [];

@@ -8,10 +8,9 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Engine.Messages;
 
 /// <summary>Responds to the requests for a paused site. That comes before all rules, so it needs none.</summary>
-internal sealed unsafe class PauseResponder<TPoller>(
-    ShardContext shard, Workspace work, SessionAccounting accounts, LocalPages pages, Replies<TPoller> replies,
-    Wire<TPoller> wire)
-    where TPoller : struct, IPoller
+internal sealed unsafe class PauseResponder(
+    ShardContext shard, Workspace work, SessionAccounting accounts, LocalPages pages, Replies replies,
+    Wire wire)
 {
     /// <summary>What clients are told if the pause has no end.</summary>
     private const int RetrySeconds = 300;

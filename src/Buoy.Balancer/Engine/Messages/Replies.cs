@@ -15,11 +15,10 @@ namespace Buoy.Balancer.Engine.Messages;
 /// The responses that the balancer generates itself: errors, replies of rules, and redirects. Each is written, counted,
 /// logged and sent here.
 /// </summary>
-internal sealed unsafe class Replies<TPoller>(
+internal sealed unsafe class Replies(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, ServerQueue queue,
     ResponseFilterStage filters,
-    RuleStage stage, ForwardedHeaders heads, Wire<TPoller> wire)
-    where TPoller : struct, IPoller
+    RuleStage stage, ForwardedHeaders heads, Wire wire)
 {
     private readonly ShardContext _shard = shard;
     private readonly BalancerConfig _config = shard.Config;
@@ -32,7 +31,7 @@ internal sealed unsafe class Replies<TPoller>(
     private readonly ResponseFilterStage _filters = filters;
     private readonly RuleStage _stage = stage;
     private readonly ForwardedHeaders _heads = heads;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
 
     /// <summary>
     /// Sends an error for a request that was parsed. The connection stays open, unless the error page, the client or an

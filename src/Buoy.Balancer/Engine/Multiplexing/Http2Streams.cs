@@ -16,10 +16,9 @@ namespace Buoy.Balancer.Engine.Multiplexing;
 /// poller is to other links: it signals when they may read and write. The streams run from the run queue like all
 /// others, and their output is sent together at the end of the event loop iteration.
 /// </summary>
-internal sealed unsafe class Http2Streams<TPoller>(
+internal sealed unsafe class Http2Streams(
     ShardContext shard, Workspace work, MultiplexedStreams carried, Deadlines deadlines,
-    Http2Pool pool, Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams, IMultiplexer
-    where TPoller : struct, IPoller
+    Http2Pool pool, Wire wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams, IMultiplexer
 {
     /// <summary>A connection with more unsent bytes than this is not read from.</summary>
     private const int MaxUnsent = 262144;
@@ -40,7 +39,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     private readonly byte* _scratch = work.Scratch;
     private readonly MultiplexedStreams _carried = carried;
     private readonly Deadlines _deadlines = deadlines;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly TimerWheel _wheel = wheel;
     private readonly RunQueue _runQueue = runQueue;
     private readonly Stack<Http2Session> _touched = new();
@@ -295,7 +294,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
                 return;
             }
 
-            if (reads == Wire<TPoller>.FairReads)
+            if (reads == Wire.FairReads)
             {
                 _runQueue.Add(c);
                 return;

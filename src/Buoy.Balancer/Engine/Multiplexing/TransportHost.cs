@@ -9,10 +9,9 @@ using Buoy.Linux.Sockets;
 namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <inheritdoc/>
-internal sealed unsafe class TransportHost<TPoller>(
-    ShardContext shard, MultiplexedStreams streams, ClientDestinations destinations, Wire<TPoller> wire,
-    Acceptor<TPoller> acceptor, StreamFlow<TPoller> flow) : TransportHost(shard, streams)
-    where TPoller : struct, IPoller
+internal sealed unsafe class TransportHost(
+    ShardContext shard, MultiplexedStreams streams, ClientDestinations destinations, Wire wire,
+    Acceptor acceptor, StreamFlow flow) : TransportHost(shard, streams)
 {
     private readonly Dictionary<int, nint> _watched = [];
 

@@ -18,12 +18,11 @@ namespace Buoy.Balancer.Engine.RuleStages;
 /// client, for frontends that have rules. Their decision is returned as an outcome. While a rule waits, the headers are
 /// kept as the rules left them, and the stream remembers where to resume.
 /// </summary>
-internal sealed unsafe class HttpRules<TPoller>(
+internal sealed unsafe class HttpRules(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
     PersistenceCookies cookies,
     Deadlines deadlines, ResponseFilterStage filters, RuleStage stage,
-    Wire<TPoller> wire, RunQueue runQueue)
-    where TPoller : struct, IPoller
+    Wire wire, RunQueue runQueue)
 {
     private readonly ShardContext _shard = shard;
     private readonly BalancerConfig _config = shard.Config;
@@ -38,7 +37,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     private readonly Deadlines _deadlines = deadlines;
     private readonly ResponseFilterStage _filters = filters;
     private readonly RuleStage _stage = stage;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
 
     // Requests.

@@ -14,10 +14,9 @@ namespace Buoy.Balancer.Engine.RuleStages;
 /// Content rules of TCP streams, both ways (manual 4.2, "tcp-request content", "tcp-response content"), and the upgrade
 /// of a TCP stream to HTTP (manual 4, "Proxies"): by switch-mode, or by a backend in HTTP mode.
 /// </summary>
-internal sealed unsafe class TcpRules<TPoller>(
+internal sealed unsafe class TcpRules(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickPersistence sticks,
-    Deadlines deadlines, RuleStage stage, Wire<TPoller> wire, RunQueue runQueue)
-    where TPoller : struct, IPoller
+    Deadlines deadlines, RuleStage stage, Wire wire, RunQueue runQueue)
 {
     /// <summary>
     /// After a client that had sent nothing at first, the early read is skipped for this many clients.
@@ -36,7 +35,7 @@ internal sealed unsafe class TcpRules<TPoller>(
     private readonly StickPersistence _sticks = sticks;
     private readonly Deadlines _deadlines = deadlines;
     private readonly RuleStage _stage = stage;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
 
     /// <summary>A TCP stream begins; <paramref name="length"/> bytes of it are in the scratch buffer.</summary>
@@ -99,7 +98,7 @@ internal sealed unsafe class TcpRules<TPoller>(
             return 0;
         }
 
-        nint r = _wire.Receive(&c->Client, _scratch, Wire<TPoller>.PostLimit);
+        nint r = _wire.Receive(&c->Client, _scratch, Wire.PostLimit);
         if (r > 0)
         {
             CountIn(c, r);
@@ -358,7 +357,7 @@ internal sealed unsafe class TcpRules<TPoller>(
             }
             else
             {
-                Wire<TPoller>.NoteEnd(s, r);
+                Wire.NoteEnd(s, r);
                 if (r is -EAGAIN or -EINTR)
                 {
                     continue;

@@ -17,10 +17,9 @@ namespace Buoy.Balancer.Engine.Servers;
 /// woken: the borrower takes the connection itself.
 /// </para>
 /// </summary>
-internal sealed unsafe class ConnectionPool<TPoller>(
+internal sealed unsafe class ConnectionPool(
     ShardContext shard, ClientDestinations destinations, ServerSockets sockets, SniNames names,
-    IMultiplexer carriers, Wire<TPoller> wire, TimerWheel wheel)
-    where TPoller : struct, IPoller
+    IMultiplexer carriers, Wire wire, TimerWheel wheel)
 {
     /// <summary>How long, in ms, a peak of connections in use determines how many idle ones are kept.</summary>
     private const int PeakWindow = 5000;
@@ -38,7 +37,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     private readonly ServerSockets _sockets = sockets;
     private readonly SniNames _names = names;
     private readonly IMultiplexer _multiplexer = carriers;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly TimerWheel _wheel = wheel;
     private readonly Stack<BorrowRequest> _spareLoans = new();
 
@@ -486,7 +485,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         loan.Fd = -1;
         loan.Proven = first && reuse == HttpReuse.Aggressive;
         loan.StaleUntil = StaleUntil(c);
-        if (TPoller.ReleasesWhileWaiting && _plane.Mailboxes[lender].TryLend(loan))
+        if (_plane.Mailboxes[lender].TryLend(loan))
         {
             borrowed = Borrowed(loan);
             Recycle(loan);
@@ -541,12 +540,12 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         {
             bool fits = s->Owner == 0 && !_names.HasKey(s) && !_sockets.IsRetired(s)
                 && (!loan.Proven || s->Has(LinkFlags.Reused));
-            bool isUsable = fits && (!TPoller.ReleasesWhileWaiting || BorrowRequest.IsQuiet(s->Fd));
-            if (!isUsable || !_wire.Release(s))
+            if (!fits || s->Has(LinkFlags.Channeled) || !BorrowRequest.IsQuiet(s->Fd))
             {
                 continue;
             }
 
+            _wire.Unwatch(s);
             Unlink(s, CountersOf(loan.Server));
             loan.Fd = s->Fd;
             loan.Uses = s->Uses;

@@ -24,10 +24,9 @@ namespace Buoy.Balancer.Engine.Servers;
 /// The attempts other than <see cref="Stream.ServerLink"/> are chained at the client's <see cref="Link.ListNext"/>,
 /// newest first. Each holds a connection slot at its server, even a late one.
 /// </summary>
-internal sealed unsafe class HedgedConnects<TPoller>(
-    ShardContext shard, ServerChooser chooser, ServerSockets sockets, SniNames names, Wire<TPoller> wire,
+internal sealed unsafe class HedgedConnects(
+    ShardContext shard, ServerChooser chooser, ServerSockets sockets, SniNames names, Wire wire,
     TimerWheel wheel, RuleStreams streams)
-    where TPoller : struct, IPoller
 {
     /// <summary>The kernel sends a late server one more SYN, and gives up two seconds after that.</summary>
     private const int LateRepeats = 1;
@@ -45,7 +44,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
     private readonly ServerChooser _chooser = chooser;
     private readonly ServerSockets _sockets = sockets;
     private readonly SniNames _names = names;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly TimerWheel _wheel = wheel;
     private readonly RuleStreams _streams = streams;
     private readonly HedgeServerLoad _others = new(shard);
@@ -229,7 +228,7 @@ internal sealed unsafe class HedgedConnects<TPoller>(
         _sockets.SetEpoch(s, _sockets.LastEpoch);
         s->Peer = &c->Client;
         s->OwnerFlags = (uint)leaves;
-        if (!_wire.Watch(s, connecting: true))
+        if (!_wire.Watch(s))
         {
             _wire.Close(s);
             return false;

@@ -17,14 +17,13 @@ using static Buoy.Balancer.Engine.Streams.StreamCounters;
 namespace Buoy.Balancer.Engine.Servers;
 
 /// <summary>Takes a stream to a server: enters the backend, chooses the server, connects and retries.</summary>
-internal sealed unsafe class ServerConnector<TPoller>(
+internal sealed unsafe class ServerConnector(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams,
     SessionAccounting accounts, StickPersistence sticks,
     ServerChooser chooser, ServerQueue queue, ServerSockets sockets, SniNames names, Deadlines deadlines,
     ForwardedHeaders heads,
-    Wire<TPoller> wire,
-    ConnectionPool<TPoller> pool, IMultiplexer carriers, HedgedConnects<TPoller> hedges, ShardServices services)
-    where TPoller : struct, IPoller
+    Wire wire,
+    ConnectionPool pool, IMultiplexer carriers, HedgedConnects hedges, ShardServices services)
 {
     /// <summary>
     /// The retry count of a stream that failed for lack of local resources, where retrying would not help.
@@ -37,7 +36,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
     private readonly Counters _counters = shard.Counters;
     private readonly int _id = shard.Id;
     private readonly byte* _headOut = work.HeadOut;
-    private readonly ServerPreambles<TPoller> _preambles = new(shard, destinations, accounts, sockets, names, wire);
+    private readonly ServerPreambles _preambles = new(shard, destinations, accounts, sockets, names, wire);
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
     private readonly StickPersistence _sticks = sticks;
@@ -47,9 +46,9 @@ internal sealed unsafe class ServerConnector<TPoller>(
     private readonly SniNames _names = names;
     private readonly Deadlines _deadlines = deadlines;
     private readonly ForwardedHeaders _heads = heads;
-    private readonly Wire<TPoller> _wire = wire;
-    private readonly ConnectionPool<TPoller> _pool = pool;
-    private readonly HedgedConnects<TPoller> _hedges = hedges;
+    private readonly Wire _wire = wire;
+    private readonly ConnectionPool _pool = pool;
+    private readonly HedgedConnects _hedges = hedges;
     private readonly IMultiplexer _multiplexer = carriers;
 
     // Step 5: choosing a server.
@@ -436,7 +435,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
         _sockets.SetEpoch(s, _sockets.LastEpoch);
         s->Peer = &c->Client;
         c->ServerLink = s;
-        if (!_wire.Watch(s, connecting: true))
+        if (!_wire.Watch(s))
         {
             c->Retries = NoMore;
             return ConnectFailed(c, timedOut: false, resources: true);
@@ -518,7 +517,7 @@ internal sealed unsafe class ServerConnector<TPoller>(
 
     /// <summary>
     /// Called when the server has sent nothing, and has closed or is out of service. Returns true if another server is
-    /// tried (<see cref="HedgedConnects{TPoller}.Repeats"/>).
+    /// tried (<see cref="HedgedConnects.Repeats"/>).
     /// </summary>
     public bool GoesOnElsewhere(Stream* c)
     {

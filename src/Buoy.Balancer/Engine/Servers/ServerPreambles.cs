@@ -9,10 +9,9 @@ internal enum SocksProgress { Waiting, Granted, Failed, Gone }
 /// <summary>
 /// Sends what precedes a stream's bytes on a new server connection: the SOCKS4 request and the PROXY header.
 /// </summary>
-internal sealed unsafe class ServerPreambles<TPoller>(
+internal sealed unsafe class ServerPreambles(
     ShardContext shard, ClientDestinations destinations, SessionAccounting accounts, ServerSockets sockets,
-    SniNames names, Wire<TPoller> wire)
-    where TPoller : struct, IPoller
+    SniNames names, Wire wire)
 {
     /// <summary>Sends the PROXY header before anything else. Returns false if it could not be built or sent.</summary>
     public bool SendProxyHeader(Stream* c, Link* s)

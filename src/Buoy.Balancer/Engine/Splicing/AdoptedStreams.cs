@@ -13,10 +13,9 @@ namespace Buoy.Balancer.Engine.Splicing;
 /// Protected connections that another balancer has accepted: on another node, or before a reload or a crash. They
 /// become streams without sockets here, so that they are counted, limited, closed and logged as any other.
 /// </summary>
-internal sealed unsafe class AdoptedStreams<TPoller>(
-    ShardContext shard, Acceptor<TPoller> acceptor, SessionAccounting accounts, SessionList sessions,
+internal sealed unsafe class AdoptedStreams(
+    ShardContext shard, Acceptor acceptor, SessionAccounting accounts, SessionList sessions,
     ClientDestinations destinations)
-    where TPoller : struct, IPoller
 {
     private readonly Dictionary<ulong, long> _names = [];
     private readonly Dictionary<long, ulong> _tags = [];

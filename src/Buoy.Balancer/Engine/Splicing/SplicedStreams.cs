@@ -14,18 +14,17 @@ namespace Buoy.Balancer.Engine.Splicing;
 /// shard (the worker thread) keeps counting and limiting such streams, and logs each when the node's daemon reports
 /// that it has closed.
 /// </summary>
-internal sealed unsafe class SplicedStreams<TPoller>(
-    ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire<TPoller> wire, SessionAccounting accounts,
-    AdoptedStreams<TPoller> adopted)
-    where TPoller : struct, IPoller
+internal sealed unsafe class SplicedStreams(
+    ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire wire, SessionAccounting accounts,
+    AdoptedStreams adopted)
 {
     /// <summary>The most pending bytes per direction that fit into one message to the daemon.</summary>
     private const int MaxPending = 80_000;
     private readonly ShardContext _shard = shard;
     private readonly RuleStreams _streams = streams;
     private readonly Deadlines _deadlines = deadlines;
-    private readonly Wire<TPoller> _wire = wire;
-    private readonly AdoptedStreams<TPoller> _adopted = adopted;
+    private readonly Wire _wire = wire;
+    private readonly AdoptedStreams _adopted = adopted;
 
     /// <summary>
     /// The address that each stream's client connected to, by stream index. It is cached for <see cref="Census"/>.
@@ -54,19 +53,8 @@ internal sealed unsafe class SplicedStreams<TPoller>(
             return false;
         }
 
-        bool isClientSettled = _wire.Settle(&c->Client);
-        bool isServerSettled = _wire.Settle(s);
-        if (!isClientSettled || !isServerSettled || !_wire.Release(&c->Client))
-        {
-            return false;
-        }
-
-        if (!_wire.Release(s))
-        {
-            _ = _wire.Watch(&c->Client);
-            return false;
-        }
-
+        _wire.Unwatch(&c->Client);
+        _wire.Unwatch(s);
         if (!_shard.Plane.Splices!.Offer(OfferOf(c, s)))
         {
             _ = _wire.Watch(&c->Client);
@@ -88,7 +76,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     public void Close(Stream* c) =>
         _shard.Plane.Splices!.Send(new SpliceMessage(SpliceMessageKind.Close, _adopted.TagOf(c)));
 
-    /// <inheritdoc cref="AdoptedStreams{TPoller}.Forget"/>
+    /// <inheritdoc cref="AdoptedStreams.Forget"/>
     public void Forget() => _adopted.Forget();
 
     /// <summary>Counts the streams that would be lost with this node, by frontend address and reason.</summary>
@@ -234,7 +222,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     {
         var (client, server) = _deadlines.SettingsOf(c);
         long begun = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (_shard.Now - c->Begin);
-        ulong key = AdoptedStreams<TPoller>.KeyOf(_shard.Config, _shard.Config.Servers[c->Server]);
+        ulong key = AdoptedStreams.KeyOf(_shard.Config, _shard.Config.Servers[c->Server]);
         var ends = TcpSequenceState.EndsOf(s->Fd);
         return new SpliceMessage(SpliceMessageKind.Offer, _adopted.TagOf(c))
         {

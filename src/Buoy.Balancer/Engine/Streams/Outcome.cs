@@ -95,7 +95,7 @@ internal enum Next : byte
 
 /// <summary>
 /// The result that a part of the engine returns for a stream. The parts never end a stream themselves: only
-/// <see cref="StreamFlow{TPoller}"/> acts on the result.
+/// <see cref="StreamFlow"/> acts on the result.
 /// </summary>
 internal readonly struct Outcome(
     Next next, int have = 0, int proxy = -1, int status = 0, char cause = '\0', char phase = '\0', bool silent = false)

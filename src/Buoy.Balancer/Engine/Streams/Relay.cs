@@ -35,9 +35,8 @@ internal enum RelayResult : byte
 /// bodies alike. A direction never reads while its receiver has bytes unsent, so memory is bounded by one read per
 /// direction.
 /// </summary>
-internal sealed unsafe class Relay<TPoller>(
-    ShardContext shard, Workspace work, RuleStreams streams, Wire<TPoller> wire, RunQueue runQueue, TimerWheel wheel)
-    where TPoller : struct, IPoller
+internal sealed unsafe class Relay(
+    ShardContext shard, Workspace work, RuleStreams streams, Wire wire, RunQueue runQueue, TimerWheel wheel)
 {
     /// <summary>
     /// The number of full reads after which a direction uses splice(2). They need not be consecutive, as long as every
@@ -63,15 +62,15 @@ internal sealed unsafe class Relay<TPoller>(
     private readonly byte* _headOut = work.HeadOut;
     private readonly int _scratchSize = work.ScratchSize;
     private readonly RuleStreams _streams = streams;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
     private readonly ChannelTable _channels = shard.Channels;
     private readonly FramedBodies _framed = new(shard.Channels, work);
 
-    /// <inheritdoc cref="HedgedConnects{TPoller}.IsFree"/>
+    /// <inheritdoc cref="HedgedConnects.IsFree"/>
     private readonly bool[] _free =
         [.. shard.Config.Proxies.Select(
-            p => shard.Plane.State.Latency is not null && HedgedConnects<TPoller>.IsFree(p))];
+            p => shard.Plane.State.Latency is not null && HedgedConnects.IsFree(p))];
 
     /// <summary>Returns the new count towards <see cref="SpliceAfter"/> after a read.</summary>
     /// <param name="first">True for the first read in this iteration of the event loop.</param>
@@ -152,7 +151,7 @@ internal sealed unsafe class Relay<TPoller>(
                 return RelayResult.All;
             }
 
-            if (++reads > Wire<TPoller>.FairReads)
+            if (++reads > Wire.FairReads)
             {
                 _runQueue.Add(src);
                 return RelayResult.All;
@@ -218,7 +217,7 @@ internal sealed unsafe class Relay<TPoller>(
         nint r = _wire.FillPipe(src, want);
         if (r <= 0)
         {
-            Wire<TPoller>.NoteEnd(src, r);
+            Wire.NoteEnd(src, r);
             return;
         }
 
@@ -249,7 +248,7 @@ internal sealed unsafe class Relay<TPoller>(
         nint r = _wire.Read(src, _scratch, want);
         if (r <= 0 && r != IMessageChannel.EndOfBody)
         {
-            Wire<TPoller>.NoteEnd(src, r);
+            Wire.NoteEnd(src, r);
             return RelayResult.All;
         }
 
@@ -306,7 +305,7 @@ internal sealed unsafe class Relay<TPoller>(
     {
         for (int reads = 0; !c->RequestBody.Done; reads++)
         {
-            if (reads == Wire<TPoller>.FairReads)
+            if (reads == Wire.FairReads)
             {
                 _runQueue.Add(&c->Client);
                 return Next.Wait;
@@ -345,7 +344,7 @@ internal sealed unsafe class Relay<TPoller>(
     /// <summary>
     /// Keeps a client's first bytes until its server responds, if they are just a TLS ClientHello. They can then be
     /// sent to another server if this one closes without sending anything
-    /// (<see cref="HedgedConnects{TPoller}.Repeats"/>).
+    /// (<see cref="HedgedConnects.Repeats"/>).
     /// </summary>
     private void KeepHello(Link* src, Stream* c, int length)
     {
@@ -353,7 +352,7 @@ internal sealed unsafe class Relay<TPoller>(
         {
             _wire.ReleaseHold(c);
         }
-        else if (src == &c->Client && _free[c->Backend] && HedgedConnects<TPoller>.IsHello(_scratch, length))
+        else if (src == &c->Client && _free[c->Backend] && HedgedConnects.IsHello(_scratch, length))
         {
             _wire.Hold(c, _scratch, length);
             wheel.FileNoLaterThan(&c->Client, _shard.Now + Deadlines.HelloMs);

@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Engine.Streams;
 /// <content>
 /// All the ways in which a stream ends. It leaves its server, whose slot goes to the queue, and its client is closed.
 /// </content>
-internal sealed unsafe partial class StreamFlow<TPoller>
+internal sealed unsafe partial class StreamFlow
 {
     /// <summary>
     /// The backend whose queue is being served. A connection that is refused at once frees its slot while the serving
@@ -352,7 +352,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             _wire.EndSending(&c->Client);
         }
 
-        for (int i = 0; i < Wire<TPoller>.FairReads && c->Client.Has(LinkFlags.ReadReady); i++)
+        for (int i = 0; i < Wire.FairReads && c->Client.Has(LinkFlags.ReadReady); i++)
         {
             nint r = _wire.Receive(&c->Client, _scratch, _scratchSize);
             if (r > 0)
@@ -416,7 +416,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             return;
         }
 
-        Follow(c, HttpExchange<TPoller>.Killed(c, cause));
+        Follow(c, HttpExchange.Killed(c, cause));
     }
 
     /// <summary>Closes a blocked client without a response. An HTTP/2 stream leaves its connection to others.</summary>

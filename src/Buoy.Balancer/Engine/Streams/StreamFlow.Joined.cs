@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Engine.Streams;
 /// Step 8: forwarding between two joined links until their exchange is complete. A direction is finished when its
 /// source has closed and all bytes were sent, or when its receiver can no longer be written to.
 /// </content>
-internal sealed unsafe partial class StreamFlow<TPoller>
+internal sealed unsafe partial class StreamFlow
 {
     /// <summary>Called when a new connection to the server is established.</summary>
     private Outcome BeginRelay(Stream* c)

@@ -17,32 +17,31 @@ namespace Buoy.Balancer.Engine.Streams;
 /// (<see cref="Outcome"/>). Only this class acts on that, and only it ends a stream. These are the steps of one
 /// request, from its client to the server and back:
 /// <list type="number">
-/// <item><see cref="Acceptor{TPoller}"/> takes a client's connection; <see cref="Begin"/>.</item>
-/// <item><see cref="Wire{TPoller}"/> reads.</item>
-/// <item><see cref="Http1{TPoller}"/> parses a request's headers.</item>
-/// <item><see cref="HttpRules{TPoller}"/> lets it pass, responds to it, or waits; for TCP
-/// <see cref="TcpRules{TPoller}"/>.</item>
-/// <item><see cref="ServerConnector{TPoller}"/> enters a backend and chooses a server, or a place in the queue.</item>
-/// <item>It reuses an idle connection (<see cref="ConnectionPool{TPoller}"/>), or opens one
+/// <item><see cref="Acceptor"/> takes a client's connection; <see cref="Begin"/>.</item>
+/// <item><see cref="Wire"/> reads.</item>
+/// <item><see cref="Http1"/> parses a request's headers.</item>
+/// <item><see cref="HttpRules"/> lets it pass, responds to it, or waits; for TCP
+/// <see cref="TcpRules"/>.</item>
+/// <item><see cref="ServerConnector"/> enters a backend and chooses a server, or a place in the queue.</item>
+/// <item>It reuses an idle connection (<see cref="ConnectionPool"/>), or opens one
 /// (<see cref="ServerSockets"/>).</item>
 /// <item>The request goes to the server. The response's headers come back through steps 2 to 4, and go to the
 /// client.</item>
-/// <item><see cref="Relay{TPoller}"/> forwards both bodies. Then the exchange is counted and logged
+/// <item><see cref="Relay"/> forwards both bodies. Then the exchange is counted and logged
 /// (<see cref="SessionAccounting"/>), and the server's connection is kept or closed.</item>
 /// </list>
 /// </summary>
-internal sealed unsafe partial class StreamFlow<TPoller>(
+internal sealed unsafe partial class StreamFlow(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, ServerChooser chooser,
     ServerQueue queue,
-    Deadlines deadlines, ResponseFilterStage filters, Wire<TPoller> wire, RunQueue runQueue,
-    ConnectionPool<TPoller> pool,
-    HedgedConnects<TPoller> hedges, Relay<TPoller> relay, ServerConnector<TPoller> path, Http1<TPoller> http,
-    IMultiplexer carriers, TcpRules<TPoller> tcpRules,
-    HttpExchange<TPoller> exchange,
-    SessionStart<TPoller> start, Replies<TPoller> replies, LocalResponder<TPoller> local,
-    SplicedStreams<TPoller> spliced,
-    Acceptor<TPoller> acceptor)
-    where TPoller : struct, IPoller
+    Deadlines deadlines, ResponseFilterStage filters, Wire wire, RunQueue runQueue,
+    ConnectionPool pool,
+    HedgedConnects hedges, Relay relay, ServerConnector path, Http1 http,
+    IMultiplexer carriers, TcpRules tcpRules,
+    HttpExchange exchange,
+    SessionStart start, Replies replies, LocalResponder local,
+    SplicedStreams spliced,
+    Acceptor acceptor)
 {
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
@@ -57,21 +56,21 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     private readonly ServerQueue _queue = queue;
     private readonly Deadlines _deadlines = deadlines;
     private readonly ResponseFilterStage _filters = filters;
-    private readonly Wire<TPoller> _wire = wire;
+    private readonly Wire _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
-    private readonly ConnectionPool<TPoller> _pool = pool;
-    private readonly HedgedConnects<TPoller> _hedges = hedges;
-    private readonly Relay<TPoller> _relay = relay;
-    private readonly ServerConnector<TPoller> _connector = path;
-    private readonly Http1<TPoller> _http = http;
+    private readonly ConnectionPool _pool = pool;
+    private readonly HedgedConnects _hedges = hedges;
+    private readonly Relay _relay = relay;
+    private readonly ServerConnector _connector = path;
+    private readonly Http1 _http = http;
     private readonly IMultiplexer _multiplexer = carriers;
-    private readonly TcpRules<TPoller> _tcpRules = tcpRules;
-    private readonly HttpExchange<TPoller> _exchange = exchange;
-    private readonly SessionStart<TPoller> _start = start;
-    private readonly Replies<TPoller> _replies = replies;
-    private readonly LocalResponder<TPoller> _local = local;
-    private readonly SplicedStreams<TPoller> _spliced = spliced;
-    private readonly Acceptor<TPoller> _acceptor = acceptor;
+    private readonly TcpRules _tcpRules = tcpRules;
+    private readonly HttpExchange _exchange = exchange;
+    private readonly SessionStart _start = start;
+    private readonly Replies _replies = replies;
+    private readonly LocalResponder _local = local;
+    private readonly SplicedStreams _spliced = spliced;
+    private readonly Acceptor _acceptor = acceptor;
 
     /// <summary>Acts on an outcome, and on each further outcome that this leads to.</summary>
     private void Follow(Stream* c, Outcome outcome)
@@ -558,7 +557,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
 
                 break;
             case StreamState.Joined when _deadlines.IsOneSided(c, server):
-                Pump(Relay<TPoller>.EndTimedOutSide(c, server));
+                Pump(Relay.EndTimedOutSide(c, server));
                 break;
             case StreamState.Joined:
                 Follow(c, _exchange.TimedOut(c, server));

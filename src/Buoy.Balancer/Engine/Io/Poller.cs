@@ -3,14 +3,38 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine.Io;
 
-/// <summary>Edge-triggered epoll: a connection is registered once for everything and never changed.</summary>
-internal unsafe struct EpollPoller : IPoller
+/// <summary>A poller's event for one registered object: its key, and the epoll bits that are set.</summary>
+internal struct Readiness
+{
+    public nint Key;
+    public uint Events;
+}
+
+/// <summary>Which shards a readable listener wakes, and when. The values are epoll's flags.</summary>
+internal enum WakeMode : uint
+{
+    /// <summary>Every shard that watches it, until it is emptied.</summary>
+    All = 0,
+
+    /// <summary>One of those shards.</summary>
+    One = EPOLLEXCLUSIVE,
+
+    /// <summary>Only when a connection arrives, however many wait.</summary>
+    OnArrival = EPOLLET,
+}
+
+/// <summary>
+/// The kernel as a shard sees it: edge-triggered epoll, and the sockets' calls. All calls but <see cref="Wait"/> return
+/// at once. Byte counts are negative errno on failure.
+/// </summary>
+internal unsafe struct Poller
 {
     private const int MaxEvents = 256;
     private int _epoll;
     private int* _errno;
     private EpollEvent* _events;
 
+    /// <summary>Creates the epoll instance, on any thread. Throws <see cref="LinuxException"/>.</summary>
     public void Open()
     {
         _epoll = epoll_create1(SOCK_CLOEXEC);
@@ -22,6 +46,7 @@ internal unsafe struct EpollPoller : IPoller
         _events = (EpollEvent*)NativeMemory.Alloc(MaxEvents, (nuint)sizeof(EpollEvent));
     }
 
+    /// <summary>Makes the calling thread the one that receives and sends.</summary>
     public void Begin() => _errno = ErrnoLocation();
 
     public void Close()
@@ -36,26 +61,20 @@ internal unsafe struct EpollPoller : IPoller
         _events = null;
     }
 
-    public readonly int Watch(int fd, nint key, bool connecting) =>
-        Add(fd, key, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET);
+    /// <summary>Registers a connection once, for reading and writing. Returns 0 or -errno.</summary>
+    public readonly int Watch(int fd, nint key) => Add(fd, key, EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET);
 
+    /// <summary>
+    /// Registers a listener or an eventfd. Each wait reports it again until it is drained. Returns 0 or -errno.
+    /// </summary>
     public readonly int WatchReadable(int fd, nint key, WakeMode wakes) => Add(fd, key, EPOLLIN | (uint)wakes);
 
+    /// <summary>Unregisters a descriptor. Another thread may call this during a <see cref="Wait"/>.</summary>
     public readonly void Unwatch(int fd)
     {
         EpollEvent ev = default;
         _ = epoll_ctl(_epoll, EPOLL_CTL_DEL, fd, &ev);
     }
-
-    public readonly bool Release(int fd)
-    {
-        Unwatch(fd);
-        return true;
-    }
-
-    public static bool ReleasesWhileWaiting => true;
-
-    public readonly bool Settle(int fd) => true;
 
     public readonly void CloseDescriptor(int fd)
     {
@@ -65,6 +84,7 @@ internal unsafe struct EpollPoller : IPoller
         _ = close(fd);
     }
 
+    /// <summary>Fills <paramref name="into"/>; waits at most that many ms (-1 = without limit).</summary>
     public readonly int Wait(Readiness* into, int max, int timeoutMs)
     {
         max = Math.Min(max, MaxEvents);
@@ -84,21 +104,13 @@ internal unsafe struct EpollPoller : IPoller
         return r >= 0 ? r : -*_errno;
     }
 
+    /// <param name="more">
+    /// Whether the sending side is shut down right afterwards, so that the FIN can go with these bytes.
+    /// </param>
     public readonly nint Send(int fd, byte* buffer, nint length, bool more = false)
     {
         nint r = send(fd, buffer, length, more ? MSG_NOSIGNAL | MSG_MORE : MSG_NOSIGNAL);
         return r >= 0 ? r : -*_errno;
-    }
-
-    public static bool SendsTogether => false;
-
-    public readonly void SendLater(int fd, byte* data, int length, int number) => throw new NotSupportedException();
-
-    public readonly bool TakeUnsent(out int number, out nint result)
-    {
-        number = 0;
-        result = 0;
-        return false;
     }
 
     public readonly nint Splice(int from, int to, nint length)
