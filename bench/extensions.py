@@ -72,7 +72,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--requests", type=int, default=20000)
     options = parser.parse_args()
-    programs = [os.path.abspath(os.environ["BUOY_PROGRAM"]), "balancer"], [f"{ROOT}/tests/haproxy-3.4.sh"]
+    programs = [os.path.abspath(os.environ["BUOY_PROGRAM"]), "balancer"], [f"{ROOT}/tests/tools/haproxy-3.4.sh"]
     subprocess.check_call(["ip", "link", "set", "lo", "up"])
     with tempfile.TemporaryDirectory() as directory:
         os.chdir(directory)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """./buoy bench http3 [--rounds N] [--same-libraries]: CPU time with HTTP/3, beside HAProxy 3.4.
 
-They take turns, each with one thread. Needs root, tests/http3/packages.sh and tests/originals.sh."""
+They take turns, each with one thread. Needs root, tests/balancer/http3/packages.sh and tests/originals.sh."""
 import argparse
 import csv
 import os
@@ -64,7 +64,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--same-libraries", action="store_true", help="run Buoy on HAProxy's OpenSSL and C library")
     options = parser.parse_args()
-    haproxy, buoy = [f"{REPOSITORY}/tests/haproxy-3.4.sh"], [str(PROGRAM), "balancer"]
+    haproxy, buoy = [f"{REPOSITORY}/tests/tools/haproxy-3.4.sh"], [str(PROGRAM), "balancer"]
     programs = ["env", f"NEWEST_PROGRAM={PROGRAM}", *haproxy, "balancer"] if options.same_libraries else buoy, haproxy
     subprocess.check_call(["ip", "link", "set", "lo", "up"])
     with tempfile.TemporaryDirectory() as directory:

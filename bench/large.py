@@ -25,7 +25,7 @@ from lab.sandbox import Sandbox
 from lab.scale.site import Cluster, Site
 from lab.system import DEPLOYED, ORIGINALS, PROGRAM, REPOSITORY, WORK, Failure, require, sh
 
-HAPROXY, RIVAL, OURS = str(REPOSITORY / "tests/haproxy-3.4.sh"), "HAProxy", "Buoy"
+HAPROXY, RIVAL, OURS = str(REPOSITORY / "tests/tools/haproxy-3.4.sh"), "HAProxy", "Buoy"
 MAP, CERTIFICATES, SERVERS = "1,000,000 map entries", "2000 certificates", "10,000 servers"
 START, SCRAPES = "a start, CPU ms", 3
 HEAD = """global

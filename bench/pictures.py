@@ -12,7 +12,7 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/cluster"))
 
 from lab import figures, stack, traffic  # noqa: E402
 from lab.booted import verdict  # noqa: E402

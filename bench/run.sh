@@ -19,7 +19,7 @@
 #   run.sh ring [--nodes 2,3,5] [--sizes 100,1000,8000,64000] [--seconds 3] [--rounds 3]   process groups and Corosync's
 #   run.sh ring-crash …                                                       from a crash to the new view
 #   run.sh ring-loaded …                                                      no view may change while all processors are busy
-#   run.sh failover [--list] [--filter NAME]                                  what clients notice: tests/e2e/failover
+#   run.sh failover [--list] [--filter NAME]                                  what clients notice: tests/cluster/e2e/failover
 #   run.sh move|guard|splice|early …                                          one file of those scenarios
 #   run.sh splice-cost [--rounds N] [--seconds S]                             connections that the kernel passes on, and HAProxy's
 #   run.sh scheduler …                                                        crm_simulate on large clusters, and Pacemaker's
@@ -27,11 +27,11 @@
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
-export BUOY_DEPLOYED="$root/tests/deployed.sh" PYTHONPATH="$root/tests"
+export BUOY_DEPLOYED="$root/tests/tools/deployed.sh" PYTHONPATH="$root/tests/cluster"
 # A machine's own openssl.cnf can change a handshake's cost by 70 %.
 export OPENSSL_CONF=/dev/null
 newest=()
-! "$root/tests/haproxy-3.4.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/haproxy-3.4.sh")
+! "$root/tests/tools/haproxy-3.4.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/tools/haproxy-3.4.sh")
 case "${1:-}" in
 figures) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.figures "${@:2}" ;;
 outages) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab times --filter median "${@:2}" ;;
@@ -71,7 +71,7 @@ if [ "$*" = site ]; then "$BUOY_LAB" bench site "${newest[@]}"; set -- site --la
 [ -r "$BUOY_BENCH" ] || { echo "buoy bench: cannot read $BUOY_BENCH" >&2; exit 1; }
 [ $# -gt 0 ] || set -- -w crr,echo,bulk -r 5 -s 2
 splice='option splice-request;option splice-response'
-peer="$BUOY_DEPLOYED $root/tests/haproxy-3.4.sh -db -f {cfg}"
+peer="$BUOY_DEPLOYED $root/tests/tools/haproxy-3.4.sh -db -f {cfg}"
 echo "== noise: haproxy against itself"
 bash "$BUOY_BENCH" "$@" --defaults "$splice" "$peer" "$peer"
 echo "== haproxy (A) against buoy (B)"

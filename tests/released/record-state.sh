@@ -47,7 +47,7 @@ more=()
 if "$program" apply --help >/dev/null 2>&1; then
   more=(node2/{clients,files,journal} alone/account.key{,.state})
   mkdir alone; cat ca.{pem,key} >alone/ca.pem; cp app.pem alone/server.pem
-  sed 's/-days 30/-days 36500/' "$here/../scripts/acme_ca.py" >alone/ca.py
+  sed 's/-days 30/-days 36500/' "$here/../balancer/scripts/acme_ca.py" >alone/ca.py
   ip link set lo up
   env -C alone python3 ca.py >log 2>&1 &
   await socat /dev/null TCP:127.0.0.1:9001

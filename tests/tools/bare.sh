@@ -6,7 +6,7 @@
 # Needs root and debootstrap.
 set -euo pipefail
 [ "$(id -u)" = 0 ] || { echo "bare.sh needs root" >&2; exit 1; }
-checkout="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)" cache=/var/cache/buoy/bare
+checkout="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd -P)" cache=/var/cache/buoy/bare
 apart=(unshare --mount --pid --ipc --fork --kill-child)
 
 if [ "${1:-}" = --enter ]; then # --enter LOWER-LAYERS DIRECTORY COMMAND...
@@ -47,14 +47,14 @@ if [ "${1:-}" = --new ]; then
   shift
 else
   packages=$cache/packages-$(cd "$checkout/tests"
-    grep -hv '^long' runner/packages.txt runner/install.sh http3/packages.sh | sha256sum | cut -c-12)
+    grep -hv '^long' tools/runner/packages.txt tools/runner/install.sh balancer/http3/packages.sh | sha256sum | cut -c-12)
   if [ ! -d "$packages" ]; then
     rm -rf --one-file-system "$cache"/packages-* "$cache/new"
-    "${apart[@]}" "$checkout/tests/bare.sh" --enter "$layers" "$cache/new" tests/runner/install.sh
+    "${apart[@]}" "$checkout/tests/tools/bare.sh" --enter "$layers" "$cache/new" tests/tools/runner/install.sh
     mv "$cache/new/changes" "$packages"
   fi
   layers=$packages:$layers
 fi
 flock --unlock 9
 run=$(mktemp -d -p "$cache"); trap 'rm -rf --one-file-system "$run"' EXIT
-"${apart[@]}" "$checkout/tests/bare.sh" --enter "$layers" "$run" "$@" 9>&-
+"${apart[@]}" "$checkout/tests/tools/bare.sh" --enter "$layers" "$run" "$@" 9>&-

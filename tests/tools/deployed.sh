@@ -16,6 +16,6 @@ done
 ! grep -Eq "$sets_own|$needs_files|$needs_privileges" "${files[@]}" || exec "$@"
 
 [[ $here = /* ]] || here=$PWD/$here
-export BUOY_EMPTY_ROOT=$here/../out/empty
+export BUOY_EMPTY_ROOT=$here/../../out/empty
 [[ -d $BUOY_EMPTY_ROOT ]] || mkdir -p "$BUOY_EMPTY_ROOT"
 exec "$@" -f "$here/deployed.cfg"

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Fuzzes the parsers of protocols and the rules, guided by coverage, with guard pages and spare CPU time.
-#   tests/fuzz.sh MINUTES [TARGET]...    CPU minutes each; a target is named like its file of seeds
-# Inputs that take a new branch, or fail, are added to tests/Buoy.Balancer.Tests/Fuzz/seeds, which the tests play.
+#   tests/tools/fuzz.sh MINUTES [TARGET]...    CPU minutes each; a target is named like its file of seeds
+# Inputs that take a new branch, or fail, are added to tests/projects/Buoy.Balancer.Tests/Fuzz/seeds, which the tests play.
 # It works on a copy of the build. BUOY_FUZZ_BUILD names a folder with built tests to copy instead of building them.
 set -euo pipefail
-root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
-seeds="$root/tests/Buoy.Balancer.Tests/Fuzz/seeds"
+root="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
+seeds="$root/tests/projects/Buoy.Balancer.Tests/Fuzz/seeds"
 mapfile -t targets < <(basename -s .txt "$seeds"/*.txt)
-usage() { echo "usage: tests/fuzz.sh MINUTES [TARGET]...; the targets are ${targets[*]}" >&2; exit 2; }
+usage() { echo "usage: tests/tools/fuzz.sh MINUTES [TARGET]...; the targets are ${targets[*]}" >&2; exit 2; }
 [[ "${1:-}" =~ ^[0-9]+(\.[0-9]+)?$ ]] || usage
 export BUOY_FUZZ_MINUTES="$1" BUOY_SEED_FROM="${BUOY_SEED_FROM:-$RANDOM$((RANDOM % 10000))}"; shift
 [ $# -gt 0 ] || set -- "${targets[@]}"
@@ -21,8 +21,8 @@ finish() {
   rm -rf "$copy"
 }
 trap finish EXIT
-[ -n "${BUOY_FUZZ_BUILD:-}" ] || dotnet build "$root/tests/Buoy.Balancer.Tests" -c Release -v q
-cp -r "${BUOY_FUZZ_BUILD:-$root/tests/Buoy.Balancer.Tests/bin/Release/net11.0}/." "$copy"
+[ -n "${BUOY_FUZZ_BUILD:-}" ] || dotnet build "$root/tests/projects/Buoy.Balancer.Tests" -c Release -v q
+cp -r "${BUOY_FUZZ_BUILD:-$root/tests/projects/Buoy.Balancer.Tests/bin/Release/net11.0}/." "$copy"
 tool="$root/out/sharpfuzz"
 [ -x "$tool/sharpfuzz" ] || dotnet tool install SharpFuzz.CommandLine --version 2.3.0 --tool-path "$tool"
 export DOTNET_ROLL_FORWARD=Major

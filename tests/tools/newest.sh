@@ -2,7 +2,7 @@
 # Runs the haproxy of the root that originals.sh makes, with that root's libraries and this machine's files.
 # NEWEST_PROGRAM names another program to run so: ours, to compare both on one OpenSSL.
 # Under the name haproxy-3.4.sh, it runs that release in place of 3.2.
-root="${BUOY_ORIGINALS:-$(dirname "${BASH_SOURCE[0]}")/../../sid}"
+root="${BUOY_ORIGINALS:-$(dirname "${BASH_SOURCE[0]}")/../../../sid}"
 libraries="$root/usr/lib/$HOSTTYPE-linux-gnu"
 [ -d "$libraries" ] || { echo "there is no root in $root: tests/originals.sh makes it" >&2; exit 1; }
 haproxy=$root/usr/sbin/haproxy

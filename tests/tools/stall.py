@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs a command, and stops a quarter of its processes for a moment, some three times a second.
 
-    tests/stall.py MILLISECONDS COMMAND…
+    tests/tools/stall.py MILLISECONDS COMMAND…
 
 A race that a busy machine shows once in a hundred runs shows in a few. No stop is longer than MILLISECONDS.
 Read what fails before you believe it: a test that stops a process itself may find it woken, SIGCONT discards a

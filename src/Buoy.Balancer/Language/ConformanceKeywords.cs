@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Buoy.Balancer.Language;
 
-/// <summary>The keywords that tests/conformance/probes compares with HAProxy.</summary>
+/// <summary>The keywords that tests/balancer/conformance/probes compares with HAProxy.</summary>
 public static partial class ConformanceKeywords
 {
     /// <summary>

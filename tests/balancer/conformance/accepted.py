@@ -8,8 +8,8 @@ from typing import NamedTuple
 import tomllib
 
 DIFFERENCES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())["difference"]
-PAGE = Path(__file__).resolve().parents[2] / "docs/reference/small-differences.md"
-MARK = "<!-- The rest of this page is printed by tests/conformance/accepted.py. -->\n"
+PAGE = Path(__file__).resolve().parents[3] / "docs/reference/small-differences.md"
+MARK = "<!-- The rest of this page is printed by tests/balancer/conformance/accepted.py. -->\n"
 TOPICS = {"rules": "Rules and samples", "servers": "Servers and checks",
           "http": "HTTP and time-outs", "process": "Listeners and the process",
           "api": "The runtime API", "logs": "Logs and statistics"}

@@ -22,7 +22,7 @@ from accepted import Cell, reason_for
 
 RESULTS = []
 
-DEPLOYED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../deployed.sh")
+DEPLOYED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tools/deployed.sh")
 PROGRAMS = {"haproxy": [DEPLOYED, os.environ["HAPROXY"]], "buoy": [DEPLOYED, os.environ["BUOY"], "balancer"]}
 threading.excepthook = lambda a: None if issubclass(a.exc_type, (OSError, ValueError)) else threading.__excepthook__(a)
 

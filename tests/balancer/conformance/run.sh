@@ -4,8 +4,8 @@
 set -eu
 here=$(dirname "$(realpath "$0")")
 if [ "${APART:-}" != 1 ]; then
-  BUOY=$(realpath "${BUOY:-$here/../../out/buoy}") OUT=$(realpath -m "${OUT:-$here/../../out/conformance}")
-  export APART=1 PYTHONDONTWRITEBYTECODE=1 TZ=UTC BUOY OUT HAPROXY=$here/../newest.sh
+  BUOY=$(realpath "${BUOY:-$here/../../../out/buoy}") OUT=$(realpath -m "${OUT:-$here/../../../out/conformance}")
+  export APART=1 PYTHONDONTWRITEBYTECODE=1 TZ=UTC BUOY OUT HAPROXY=$here/../../tools/newest.sh
   mkdir -p "$OUT"
   exec timeout -s KILL 3000 unshare -mnp --fork --kill-child --mount-proc --propagation private "$here/run.sh" "$@"
 fi

@@ -1,7 +1,7 @@
 """Generated rules and traffic through two balancers: servers and clients must see the same behind both.
 
-    unshare -npf --kill-child --mount-proc /usr/bin/python3 -B tests/http2/differential.py 1-2000 \\
-        tests/newest.sh "out/buoy balancer"
+    unshare -npf --kill-child --mount-proc /usr/bin/python3 -B tests/balancer/http2/differential.py 1-2000 \\
+        tests/tools/newest.sh "out/buoy balancer"
 
 Clients and servers speak HTTP/1.1 and HTTP/2, one exchange at a time. plans.py says what a seed draws.
 """

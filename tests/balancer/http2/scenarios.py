@@ -1,6 +1,6 @@
 """Real HTTP/2 servers behind a balancer. A scenario prints what clients and servers see; NAME.txt has what it must.
 
-    unshare -npf --kill-child --mount-proc /usr/bin/python3 -B tests/http2/scenarios.py NAME out/buoy balancer
+    unshare -npf --kill-child --mount-proc /usr/bin/python3 -B tests/balancer/http2/scenarios.py NAME out/buoy balancer
 """
 import asyncio
 import collections

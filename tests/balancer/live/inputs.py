@@ -1,8 +1,8 @@
-"""Makes inputs: it damages good examples, and the inputs that tests/fuzz.sh has kept."""
+"""Makes inputs: it damages good examples, and the inputs that tests/tools/fuzz.sh has kept."""
 import base64
 import pathlib
 
-SEEDS = pathlib.Path(__file__).resolve().parents[1] / "Buoy.Balancer.Tests/Fuzz/seeds"
+SEEDS = pathlib.Path(__file__).resolve().parents[2] / "projects/Buoy.Balancer.Tests/Fuzz/seeds"
 EDGES = [0, 1, 9, 10, 13, 15, 31, 32, 37, 58, 63, 64, 126, 127, 128, 192, 254, 255]
 LONGEST = 60_000
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fuzzes the running program from outside. Each target has its own processes, network and directory. Needs root.
-#   tests/live/run.sh --minutes 10 [TARGET]...    the targets side by side, with a new seed or $BUOY_SEED_FROM
-#   tests/live/run.sh --inputs 200 [TARGET]...    so many inputs each, with a fixed seed
+#   tests/balancer/live/run.sh --minutes 10 [TARGET]...    the targets side by side, with a new seed or $BUOY_SEED_FROM
+#   tests/balancer/live/run.sh --inputs 200 [TARGET]...    so many inputs each, with a fixed seed
 # $BUOY is the program, by default out/buoy. A target passes if its processes live, log no internal fault and serve a
 # good request, and if its outcomes show that the inputs have reached the parser.
 set -euo pipefail
@@ -14,7 +14,7 @@ esac
 amount=("$1" "$2"); shift 2
 [ $# -gt 0 ] || set -- ring keyed-ring heartbeat witness http1 http2 http3 proxy tls http1-server http2-server \
   fastcgi spoe dns syslog
-BUOY="$(realpath "${BUOY:-$tests/../out/buoy}")"
+BUOY="$(realpath "${BUOY:-$tests/../../out/buoy}")"
 export BUOY PYTHONPATH="$tests"
 work="$(mktemp -d)"
 trap 'jobs -pr | xargs -r kill -KILL; rm -rf "$work"' EXIT

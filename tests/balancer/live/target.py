@@ -10,7 +10,7 @@ import time
 PROGRAM = os.environ["BUOY"]
 PATIENCE = 60
 BUGS = re.compile("|".join(
-    line for line in (pathlib.Path(__file__).resolve().parents[1] / "bugs-in-logs.txt").read_text().splitlines()
+    line for line in (pathlib.Path(__file__).resolve().parents[2] / "tools/bugs-in-logs.txt").read_text().splitlines()
     if not line.startswith("#")), re.IGNORECASE)
 
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # What clients of TLS and HTTP/2 get from ours and from haproxy: for each the lines compared, and those that differ.
 #   clients.sh [OURS [ORIGINAL]]     commands; needs root, nghttp2-client, gnutls-bin, sslscan and python3-grpcio
-tests="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
+tests="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
 [ $$ = 1 ] || exec unshare --net --pid --fork --kill-child --mount-proc bash "$0" "$@"
 work="$(mktemp -d)"; trap 'rm -rf "$work"' EXIT; cd "$work" && ip link set lo up || exit
-. "$tests/scripts/lib.sh"; . "$tests/scripts/tls_lib.sh"
+. "$tests/balancer/scripts/lib.sh"; . "$tests/balancer/scripts/tls_lib.sh"
 certificate a rsa /CN=localhost -addext subjectAltName=DNS:localhost; certificate b ec /CN=b.test
 cat > rpc.py <<'P'
 import concurrent.futures, grpc, sys
@@ -43,8 +43,8 @@ ask_openssl() {
   done
 }
 clients=(curl nghttp grpcio sslscan gnutls openssl) side=0 status=0
-for program in "${1:-$tests/../out/buoy balancer}" "${2:-$tests/newest.sh}"; do
-  "$tests/deployed.sh" $program -db -f haproxy.cfg >log 2>&1 & p=$!
+for program in "${1:-$tests/../out/buoy balancer}" "${2:-$tests/tools/newest.sh}"; do
+  "$tests/tools/deployed.sh" $program -db -f haproxy.cfg >log 2>&1 & p=$!
   up 8001; for client in "${clients[@]}"; do "ask_$client" > "$client.$side" 2>/dev/null; done
   kill $p; wait $p; side=1
 done

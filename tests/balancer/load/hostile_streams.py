@@ -2,7 +2,7 @@
 """What hostile HTTP/2 and TLS clients cost a balancer that this script starts on loopback, a new one for each story.
 Ten clients each send up to 4 MB, read nothing, and stay. Printed: the MB that they got rid of, the balancer's processor
 time, what its memory grew by, and whether an honest client is served while they are there.
-Usage: tests/balancer/hostile_streams.py COMMAND…   Each command starts a balancer; "-db -f FILE" is added to it.
+Usage: tests/balancer/load/hostile_streams.py COMMAND…   Each command starts a balancer; "-db -f FILE" is added to it.
 STORY=TEXT plays only the stories with that text in their names."""
 import ctypes, glob, itertools, os, select, shlex, socket, struct, subprocess, sys, tempfile, time
 

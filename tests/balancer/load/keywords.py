@@ -4,13 +4,13 @@
 Each is tried in a file of its own. A complaint about its arguments counts as known. QUIC and Lua are left out."""
 import collections, os, re, subprocess, sys, tempfile
 
-tests = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+tests = os.path.abspath(__file__ + "/../../..")
 ours = sys.argv[1] if sys.argv[1:] else tests + "/../out/buoy"
 LISTEN = "listen l\n mode http\n "
 
 
 def listed(what):
-    command = [tests + "/newest.sh", "-dK" + what, "-q", "-c", "-f", "/dev/null"]
+    command = [tests + "/tools/newest.sh", "-dK" + what, "-q", "-c", "-f", "/dev/null"]
     return [l for l in subprocess.run(command, capture_output=True, text=True).stdout.splitlines() if l[0] != "#"]
 
 

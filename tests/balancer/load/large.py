@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """What large configurations cost, beside HAProxy: processor seconds until the first connection is taken, memory, and
-processor seconds of "show stat". Usage: tests/balancer/large.py [PROGRAM]   (PROGRAM: ours, else out/buoy)"""
+processor seconds of "show stat". Usage: tests/balancer/load/large.py [PROGRAM]   (PROGRAM: ours, else out/buoy)"""
 import os, signal, socket, subprocess, sys, tempfile, time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+ROOT = os.path.abspath(__file__ + "/../../../..")
 OURS = sys.argv[1] if len(sys.argv) > 1 else os.path.join(ROOT, "out", "buoy")
 FOLDER = tempfile.mkdtemp(prefix="large")
 PORT = 28100
@@ -74,7 +74,7 @@ def ask(command):
 
 
 def measure(command, file):
-    process = subprocess.Popen([f"{ROOT}/tests/deployed.sh", *command, "-db", "-f", file],
+    process = subprocess.Popen([f"{ROOT}/tests/tools/deployed.sh", *command, "-db", "-f", file],
                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         end = time.time() + 120
@@ -93,5 +93,5 @@ def measure(command, file):
 print("| | start, s | memory, MB | show stat, s |\n| --- | --- | --- | --- |")
 for name, text in CASES.items():
     config = listed("haproxy.cfg", [HEAD, text()])
-    ours, original = measure([OURS, "balancer"], config), measure([f"{ROOT}/tests/newest.sh"], config)
+    ours, original = measure([OURS, "balancer"], config), measure([f"{ROOT}/tests/tools/newest.sh"], config)
     print(f"| {name} | {ours[0]:.2f} / {original[0]:.2f} | {ours[1]} / {original[1]} | {ours[2]:.3f} / {original[2]:.3f} |", flush=True)

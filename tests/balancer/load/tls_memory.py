@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Memory of an idle TLS connection and of a waiting HTTP/2 stream, in bytes: what the balancer's process grows by.
-Usage: tests/balancer/tls_memory.py COMMAND…   Each command starts a balancer; "-db -f FILE" is added to it."""
+Usage: tests/balancer/load/tls_memory.py COMMAND…   Each command starts a balancer; "-db -f FILE" is added to it."""
 import contextlib, functools, os, resource, shlex, socket, ssl, struct, subprocess, sys, tempfile, time
 
 CONNECTIONS, STREAMS, PATIENCE = 2000, 50, 30

@@ -2,7 +2,7 @@
 # What mock.py does, with etcd, two kube-apiservers and the example's manifest: real.sh FOLDER ADDRESS PROGRAMS.
 # Run it in a host of the lab. After a line on stdin the first server hangs.
 set -euo pipefail
-manifest="$(cd "$(dirname "$0")/../.." && pwd)/examples/kubernetes/buoy-witness.yaml"
+manifest="$(cd "$(dirname "$0")/../../.." && pwd)/examples/kubernetes/buoy-witness.yaml"
 cd "$1"; address="$2"; PATH="$3:$PATH"
 unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
 trap 'kill -KILL $(jobs -p)' EXIT

@@ -1,1 +1,1 @@
-"""The lab: machines, networks, stacks, traffic, faults and verdicts. Scenarios are in tests/e2e; see dev/lab.md."""
+"""The lab: machines, networks, stacks, traffic, faults and verdicts. Scenarios are in ../e2e; see dev/lab.md."""

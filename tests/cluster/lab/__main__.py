@@ -1,5 +1,5 @@
 """
-What `./buoy test --area NAME` runs: the explorer, or pytest on tests/e2e/NAME. Other arguments go to pytest.
+What `./buoy test --area NAME` runs: the explorer, or pytest on tests/cluster/e2e/NAME. Other arguments go to pytest.
 `gate PART` runs a part of the release gate.
 """
 import argparse
@@ -10,7 +10,7 @@ import pytest
 from . import gate, gate_run, hunt
 from .system import REPOSITORY
 
-SCENARIOS = REPOSITORY / "tests/e2e"
+SCENARIOS = REPOSITORY / "tests/cluster/e2e"
 # Scenarios side by side, where they bear it.
 JOBS = {"serving": 6, "known": 6, "network": 4, "switch": 4, "promise": 6, "manual": 2, "year": 3, "slips": 12}
 

@@ -4,7 +4,7 @@
 # lbkill ends the process that carries the traffic, the balancer.
 set -eu
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-repo="$(cd "$here/../.." && pwd)"
+repo="$(cd "$here/../../.." && pwd)"
 : "${LAB:=$(dirname "$repo")/shared/lab}"
 . "$LAB/lab/env.sh"
 HL_ROOT="$LAB"

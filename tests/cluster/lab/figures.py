@@ -106,7 +106,7 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"only these of: {', '.join(BENCHMARKS)}")
     if unknown := set(names := parser.parse_args().names) - set(BENCHMARKS):
         parser.error(f"found '{min(unknown)}', expected one of: {', '.join(BENCHMARKS)}")
-    if subprocess.run([REPOSITORY / "tests/haproxy-3.4.sh", "-v"], capture_output=True).returncode:
+    if subprocess.run([REPOSITORY / "tests/tools/haproxy-3.4.sh", "-v"], capture_output=True).returncode:
         parser.error("the tables compare with HAProxy 3.2 and 3.4, which tests/originals.sh installs")
     version = re.findall(r"\d+\.\d+\.\d+", subprocess.check_output([PROGRAM, "--version"], text=True))[0]
     failures = []

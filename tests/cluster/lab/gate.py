@@ -1,11 +1,11 @@
-"""tests/release-gate.txt: the lab's scenarios that decide a release."""
+"""tests/cluster/release-gate.txt: the lab's scenarios that decide a release."""
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
 from . import known
 from .system import REPOSITORY
 
-FILE = REPOSITORY / "tests/release-gate.txt"
+FILE = REPOSITORY / "tests/cluster/release-gate.txt"
 
 
 @dataclass

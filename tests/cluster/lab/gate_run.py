@@ -13,7 +13,7 @@ from .qemu import images
 from .stack import RELEASES, TOO_OLD, release
 from .system import REPOSITORY, Failure, now, sh
 
-LAUNCHER, BARE_ROOT = str(REPOSITORY / "buoy"), str(REPOSITORY / "tests/bare.sh")
+LAUNCHER, BARE_ROOT = str(REPOSITORY / "buoy"), str(REPOSITORY / "tests/tools/bare.sh")
 FAULT, NO_VERDICT = 1, 3
 # Any other variable of Buoy's or pytest's could give the run other seeds, fewer tests or another program.
 HARMLESS = {"BUOY_ORIGINALS", "BUOY_CASES", "BUOY_SDK_SCRIPT", "BUOY_PROGRAM"}
@@ -29,7 +29,8 @@ def commands() -> dict[str, list[str]]:
 def install_rivals() -> None:
     if os.geteuid():
         raise Failure("the lab needs root")
-    sh(f"cd '{REPOSITORY}/tests'; runner/install.sh long; ./originals.sh ${{BUOY_ORIGINALS:+\"$BUOY_ORIGINALS\"}}",
+    sh(f"cd '{REPOSITORY}/tests'; tools/runner/install.sh long; "
+       "./originals.sh ${BUOY_ORIGINALS:+\"$BUOY_ORIGINALS\"}",
        seconds=3600)
 
 

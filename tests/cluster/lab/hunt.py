@@ -26,7 +26,7 @@ OF_THE_PROGRAM: dict[str, Hunter] = {
 OF_THE_SOURCE: dict[str, Hunter] = {
     "simulator": lambda seed, _: [LAUNCHER, "sim", "--cluster", "--impaired", "--from", str(seed), "--seeds", "100"],
     "properties": lambda seed, _: ["env", f"BUOY_SEED_FROM={seed}", LAUNCHER, "test"],
-    "fuzzers": lambda seed, _: ["env", f"BUOY_SEED_FROM={seed}", str(REPOSITORY / "tests/fuzz.sh"), "0.5"]}
+    "fuzzers": lambda seed, _: ["env", f"BUOY_SEED_FROM={seed}", str(REPOSITORY / "tests/tools/fuzz.sh"), "0.5"]}
 
 
 def main(words: Sequence[str]) -> int:

@@ -1,10 +1,10 @@
-"""tests/known-failures.txt, and what it makes of a result."""
+"""tests/cluster/known-failures.txt, and what it makes of a result."""
 from collections.abc import Collection
 from dataclasses import dataclass
 
 from .system import REPOSITORY
 
-FILE = REPOSITORY / "tests/known-failures.txt"
+FILE = REPOSITORY / "tests/cluster/known-failures.txt"
 
 
 class Broken(AssertionError):

@@ -13,7 +13,7 @@ from .machine import MACHINES
 from .sandbox import Sandbox, keep_logs
 from .system import LOGS, REPOSITORY, Failure
 
-SCENARIOS, RESULTS = REPOSITORY / "tests/e2e", REPOSITORY / "out/e2e"
+SCENARIOS, RESULTS = REPOSITORY / "tests/cluster/e2e", REPOSITORY / "out/e2e"
 VOID_RUNS = 3
 
 

@@ -27,7 +27,8 @@ def release(revision: str) -> Path:
         if not (checkout / "out/buoy").exists():
             # Today's launcher builds it, so that one SDK is enough.
             sh(f"""cd '{REPOSITORY}'; git archive {revision} | tar -xC {checkout}
-                   cp buoy global.json {checkout}; cp tests/lab/released.targets {checkout}/Directory.Build.targets
+                   cp buoy global.json {checkout}
+                   cp tests/cluster/lab/released.targets {checkout}/Directory.Build.targets
                    {checkout}/buoy build""", seconds=1800)
     return checkout / "out/buoy"
 

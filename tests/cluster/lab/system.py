@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TypeVar
 
 HERE = Path(__file__).resolve().parent
-REPOSITORY = HERE.parents[1]
-DEPLOYED = str(REPOSITORY / "tests/deployed.sh")
+REPOSITORY = HERE.parents[2]
+DEPLOYED = str(REPOSITORY / "tests/tools/deployed.sh")
 PROGRAM = Path(os.environ.get("BUOY") or REPOSITORY / "out/buoy").resolve()
 ORIGINALS = Path(os.environ.get("BUOY_ORIGINALS") or REPOSITORY.parent / "sid")
 CACHE = Path("/var/cache/buoy")

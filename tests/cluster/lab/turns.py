@@ -43,5 +43,6 @@ def busy() -> contextlib.AbstractContextManager[None]:
 def calm(action: Callable[[], Value]) -> tuple[Value, Stalls]:
     """What the action returns, and start and end of each stall of a CPU meanwhile."""
     with _turn("calm", "busy"):
-        result: tuple[Value, Stalls] = runpy.run_path(str(REPOSITORY / "tests/runner/stalls.py"))["watched"](action)
+        stalls = runpy.run_path(str(REPOSITORY / "tests/tools/runner/stalls.py"))
+        result: tuple[Value, Stalls] = stalls["watched"](action)
         return result

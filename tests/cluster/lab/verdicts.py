@@ -8,7 +8,7 @@ from .system import LOGS, REPOSITORY, each, until
 
 OK, CRITICAL = 0, 2
 SETTLING = 12
-BUG = re.compile("|".join(line for line in (REPOSITORY / "tests/bugs-in-logs.txt").read_text().splitlines()
+BUG = re.compile("|".join(line for line in (REPOSITORY / "tests/tools/bugs-in-logs.txt").read_text().splitlines()
                           if not line.startswith("#")), re.IGNORECASE)
 CRASHED = {132, 134, 135, 136, 139}
 # A node that is cut off cannot tell that from the death of the others. It raises the alarm, and says so.

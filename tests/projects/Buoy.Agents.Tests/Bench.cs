@@ -36,7 +36,8 @@ internal sealed class Bench : IDisposable
 
     /// <summary>Defines "ready FILE", by which a balancer of shell lines lets daemons attach.</summary>
     private static string Supervised =>
-        $"ready() {{ python3 -S '{SharedData.Repository}/tests/Buoy.Agents.Tests/supervised.py' $$ \"$1\" & }}\n";
+        $"ready() {{ python3 -S '{SharedData.Repository}/tests/projects/Buoy.Agents.Tests/supervised.py' "
+        + "$$ \"$1\" & }\n";
 
     public EventLoop Loop { get; } = new();
 

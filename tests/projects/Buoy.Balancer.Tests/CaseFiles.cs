@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Tests;
 /// </summary>
 internal sealed class CaseFiles(string directory, string extension, params string[] except)
 {
-    private readonly string _directory = Path.Combine(SharedData.Repository, "tests", directory);
+    private readonly string _directory = Path.Combine(SharedData.Repository, directory);
 
     public IEnumerable<string> Names => Directory.GetFiles(_directory, "*" + extension, SearchOption.AllDirectories)
         .Select(f => Path.GetRelativePath(_directory, f)[..^extension.Length])

@@ -20,7 +20,7 @@ internal static class KnownDifferences
         var test = TestContext.Current;
         name ??= NextName((IXunitTest)test.Test!);
         string found = haproxy == buoy ? "" : Diff(haproxy.Split('\n'), buoy.Split('\n'));
-        string path = Path.Combine(SharedData.Repository, "tests", "Buoy.Balancer.Tests", "differences",
+        string path = Path.Combine(SharedData.Repository, "tests/projects/Buoy.Balancer.Tests", "differences",
             $"{test.TestClass!.TestClassSimpleName}.txt");
         lock (Files)
         {

@@ -5,7 +5,7 @@ using Buoy.Control;
 
 namespace Buoy.Cluster.Tests;
 
-/// <summary>What tests/e2e/switch/test_agent_calls.py has found beside Pacemaker, on virtual time.</summary>
+/// <summary>What tests/cluster/e2e/switch/test_agent_calls.py has found beside Pacemaker, on virtual time.</summary>
 public sealed class AgentCallTests
 {
     private const string Db = """

@@ -6,7 +6,7 @@ namespace Buoy.Cluster.Tests;
 
 /// <summary>
 /// The notifications of a promotable clone when its transition is disturbed. A replica that misses "post promote" never
-/// learns its primary. tests/e2e/switch/test_agent_calls.py compares the same with Pacemaker.
+/// learns its primary. tests/cluster/e2e/switch/test_agent_calls.py compares the same with Pacemaker.
 /// </summary>
 public sealed class NotificationTests
 {

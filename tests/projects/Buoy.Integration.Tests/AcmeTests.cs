@@ -1,7 +1,7 @@
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>A pair gets its certificate from Pebble, the test authority of ACME, in a chroot and as nobody.</summary>
 public sealed class AcmeTests

@@ -1,6 +1,6 @@
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The availability manager with real processes: one that dies and one that hangs come again.</summary>
 [Long(Tier.RealTime)]

@@ -4,7 +4,7 @@ using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 using Buoy.Features.Machine;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The commands name what is wrong with a file, and neither change nor reveal its content.</summary>
 public sealed class BadInputTests : IDisposable

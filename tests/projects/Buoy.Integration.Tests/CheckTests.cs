@@ -1,6 +1,6 @@
 using Buoy.Features.Check;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>buoy check on the seed's own files.</summary>
 public sealed class CheckTests

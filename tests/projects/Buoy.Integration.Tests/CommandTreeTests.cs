@@ -2,7 +2,7 @@ using Buoy.Composition;
 using Buoy.Features.Demo.Lab;
 using Buoy.Features.Protection;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>What holds for each of Buoy's own commands.</summary>
 public sealed class CommandTreeTests

@@ -1,6 +1,6 @@
 using Buoy.Features.Web;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The console and the statistics page of a living pair. BUOY_SHOTS=FOLDER keeps screenshots.</summary>
 public sealed class ConsoleTests

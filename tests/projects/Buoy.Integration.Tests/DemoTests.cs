@@ -6,7 +6,7 @@ using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 using Spectre.Console;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The main job as a user runs it: the demo plays to its end, stays, shows its pages, and leaves nothing behind.

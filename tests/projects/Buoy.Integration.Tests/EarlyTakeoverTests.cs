@@ -1,7 +1,7 @@
 using System.Globalization;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The seed's cluster, whose token is 3 s, with an address that the standby may answer for early. <c>BUOY_ROUNDS</c>

@@ -1,6 +1,6 @@
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The seed's cluster, real processes in namespaces, one fault each.</summary>
 [Long(Tier.RealTime)]

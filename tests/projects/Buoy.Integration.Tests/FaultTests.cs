@@ -1,7 +1,7 @@
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Faults on a live cluster of three nodes with fencing. What it runs is a process that holds a lock which all nodes

@@ -1,7 +1,7 @@
 using Buoy.Features.Demo.Lab;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Fencing for real: a fence agent takes the power of a node in the lab before what it ran starts
 /// elsewhere.</summary>

@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Globalization;
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 using Buoy.Linux;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The guard of the seed's address among real processes. The client's host asks every few milliseconds who answers for

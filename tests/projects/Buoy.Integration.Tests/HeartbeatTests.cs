@@ -1,8 +1,8 @@
 using System.Globalization;
 using Buoy.Features.Demo.Lab;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The heartbeat role among real processes, at a token of 300 ms. That it stops vouching for a daemon that hangs, and

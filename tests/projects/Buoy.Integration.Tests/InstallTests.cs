@@ -1,7 +1,7 @@
 using Buoy.Features.Demo.Lab;
 using Buoy.Features.Machine;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>What <c>buoy install</c> lays works from there.</summary>
 public sealed class InstallTests

@@ -1,6 +1,6 @@
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary><c>buoy invite</c> and <c>buoy join</c> on two machines, and listeners without IPv6.</summary>
 public sealed class JoinTests : IDisposable
@@ -9,7 +9,7 @@ public sealed class JoinTests : IDisposable
         Files = $"/etc/corosync/corosync.conf /etc/haproxy/haproxy.cfg /etc/default/buoy {Key}";
 
     private static readonly string WithoutIpv6 =
-        $"python3 -B {Path.Combine(SharedData.Repository, "tests", "Buoy.Lab", "Support", "without_ipv6.py")}";
+        $"python3 -B {SharedData.Repository}/tests/projects/Buoy.Integration.Tests/Support/without_ipv6.py";
 
     private readonly LabCluster _c = LabCluster.Bare();
 

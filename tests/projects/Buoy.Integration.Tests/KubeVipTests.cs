@@ -1,7 +1,7 @@
 using Buoy.Features.Migrate;
 using Buoy.Membership.Configuration;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>What <c>buoy migrate</c> makes of kube-vip's manifest.</summary>
 public sealed class KubeVipTests

@@ -4,12 +4,12 @@ using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 using Buoy.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The real kubectl watches, and follows a log, while the node that carries its connections dies: it must print every
 /// event, and nothing else. <c>BUOY_ROUNDS</c> says how many nodes die.
-/// <c>tests/kubernetes/api_server.py</c> is its server.
+/// <c>tests/cluster/kubernetes/api_server.py</c> is its server.
 /// </summary>
 [Long(Tier.RealTime)]
 public sealed class KubectlTests
@@ -147,7 +147,7 @@ public sealed class KubectlTests
         {
             var server = c.World.StartInHost(LabNetwork.Servers[i - 1],
             [
-                Python, Path.Combine(SharedData.Repository, "tests/kubernetes/api_server.py"),
+                Python, Path.Combine(SharedData.Repository, "tests/cluster/kubernetes/api_server.py"),
                 c.World.Network.Server(i),
                 c.World.Network.Port.ToString(CultureInfo.InvariantCulture), certificate, key,
             ]);

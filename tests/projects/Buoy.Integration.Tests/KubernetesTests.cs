@@ -4,7 +4,7 @@ using Buoy.Features.Kubernetes;
 using Buoy.Membership.Configuration;
 using YamlDotNet.RepresentationModel;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The manifest, the files that its pod writes, and <c>buoy init --kubernetes</c>.</summary>
 public sealed class KubernetesTests

@@ -1,6 +1,6 @@
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Connections that end with their node, and clients that only listen.</summary>
 [Long(Tier.RealTime)]

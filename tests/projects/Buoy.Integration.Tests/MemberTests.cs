@@ -1,6 +1,6 @@
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>A pair from bare machines back to one node, with crmsh's words.</summary>
 [Long(Tier.RealTime)]

@@ -1,4 +1,4 @@
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>What a monitoring system sees of a failover, by the exporter on a node that lives.</summary>
 [Long(Tier.RealTime)]

@@ -1,6 +1,6 @@
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Records first-session.txt: a newcomer at a real terminal (tmux is it) with help, a resource with completed

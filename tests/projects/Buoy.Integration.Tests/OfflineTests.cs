@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Commands that ask the live cluster take the file that CIB_file names instead (crm_simulate(8)).</summary>
 public sealed class OfflineTests

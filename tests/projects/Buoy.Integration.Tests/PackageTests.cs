@@ -1,11 +1,13 @@
 using Buoy.Features.Demo.Lab;
 using Buoy.Features.Invocation;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The packages hold what the manual promises, and lintian finds no error in them.</summary>
 public sealed class PackageTests
 {
+    private static readonly string Images = $"{SharedData.Repository}/tests/projects/Buoy.Integration.Tests/Images";
+
     [Fact]
     public void Package_OfThisProgram_HasItsPartsAndNoErrors()
     {
@@ -123,7 +125,7 @@ public sealed class PackageTests
         string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
         try
         {
-            string run = Path.Combine(Buoy.Tests.SharedData.Repository, "tests", "Buoy.Lab", "Images", "image.sh");
+            string run = $"{Images}/image.sh";
             var said = LabProcess.Run([run, Make(folder)[4]], null, 70_000).Require("image");
             Assert.Equal("hello from a pod\n", said.Output);
         }
@@ -151,7 +153,7 @@ public sealed class PackageTests
             Assert.Matches($@"Architecture: {arch}\n(?s:.*)libc6 \(>= 2\.([12]\d|3[01])\)",
                 LabProcess.Run(["dpkg-deb", "-f", made[0]]).Output);
             AssertHardened($"{root}/out/{arch}/buoy");
-            LabProcess.Run([$"{root}/tests/Buoy.Lab/Images/emulated.sh", made[4], qemu], null, 200_000)
+            LabProcess.Run([$"{Images}/emulated.sh", made[4], qemu], null, 200_000)
                 .Require("emulation");
 
             // Beside this machine's own image, a client gets the one for its processor.

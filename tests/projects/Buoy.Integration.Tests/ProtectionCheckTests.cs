@@ -4,7 +4,7 @@ using Buoy.Control;
 using Buoy.Features.Check;
 using Buoy.Features.Protection;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>What buoy check says on connection protection.</summary>
 public sealed class ProtectionCheckTests

@@ -1,6 +1,6 @@
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The parameter protection on real clusters, with the example's files and no variable.</summary>
 [Long(Tier.RealTime)]

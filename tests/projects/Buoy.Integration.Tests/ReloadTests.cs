@@ -1,8 +1,8 @@
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
-/// <summary>A corrected haproxy.cfg in a running cluster. tests/e2e/failover has reloads under load.</summary>
+/// <summary>A corrected haproxy.cfg in a running cluster. tests/cluster/e2e/failover has reloads under load.</summary>
 [Long(Tier.RealTime)]
 public sealed class ReloadTests
 {

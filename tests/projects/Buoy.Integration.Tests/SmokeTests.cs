@@ -1,6 +1,6 @@
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The main scenarios with real processes, without a bound on any time. Each has a class of its own, so that they run

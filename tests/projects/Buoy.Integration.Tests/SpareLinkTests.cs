@@ -1,4 +1,4 @@
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>A pair whose ring has a network of its own, beside the segment of the address.</summary>
 [Long(Tier.RealTime)]

@@ -1,8 +1,8 @@
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
-/// <summary>The variable BUOY_SPLICE. tests/e2e/failover has protected connections under load.</summary>
+/// <summary>The variable BUOY_SPLICE. tests/cluster/e2e/failover has protected connections under load.</summary>
 [Long(Tier.RealTime)]
 [Collection(Alone.Name)]
 public sealed class SpliceTests

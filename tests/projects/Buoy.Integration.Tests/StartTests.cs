@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Starts that must not, or must nevertheless, succeed.</summary>
 [Long(Tier.RealTime)]

@@ -1,6 +1,6 @@
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Promotable clones and live migration with the installed agents, which call our tools for their scores.

@@ -1,7 +1,7 @@
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>A server's machine is gone: its packets go nowhere, and nothing comes back.</summary>
 [Long(Tier.RealTime)]

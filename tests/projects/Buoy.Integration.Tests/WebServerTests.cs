@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Features.Web;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 public sealed class WebServerTests
 {

@@ -1,9 +1,9 @@
 using Buoy.Balancer.Loading;
 using Buoy.Features.Setup;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
-/// <summary>The file of <c>buoy init --site</c>. tests/e2e/manual/test_web_site.py runs the command.</summary>
+/// <summary>The file of <c>buoy init --site</c>. tests/cluster/e2e/manual/test_web_site.py runs the command.</summary>
 public sealed class WebSiteTests
 {
     private static readonly SiteOptions Plain =

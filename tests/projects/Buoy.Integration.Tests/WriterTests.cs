@@ -6,7 +6,7 @@ using Buoy.Control;
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Writers on three nodes at once while daemons are killed: nothing that was acknowledged is lost.</summary>
 [Long(Tier.RealTime)]

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Buoy.Linux.Tests;
 
-/// <summary>Nodes that are listed by their own host names meet in tests/e2e/switch, on every run.</summary>
+/// <summary>Nodes that are listed by their own host names meet in tests/cluster/e2e/switch, on every run.</summary>
 public sealed class HostAddressesTests
 {
     [Theory]

@@ -10,7 +10,7 @@ namespace Buoy.Tests;
 public sealed class ConfigVerdictTests
 {
     private static readonly string File = Path.Combine(
-        SharedData.Repository, "tests/Buoy.Membership.Tests/verdicts.txt");
+        SharedData.Repository, "tests/projects/Buoy.Membership.Tests/verdicts.txt");
 
     private sealed record Verdict(bool Ours, bool Theirs, string Place, string Text)
     {

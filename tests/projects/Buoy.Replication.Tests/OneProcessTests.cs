@@ -2,7 +2,7 @@ namespace Buoy.Replication.Tests;
 
 /// <summary>
 /// The rule: after any commands and faults, each balancer is as one process that got the same commands and
-/// never died. More seeds: BUOY_SEEDS=n, BUOY_SEED_FROM=n. tests/e2e/pair does it with real nodes and HAProxy.
+/// never died. More seeds: BUOY_SEEDS=n, BUOY_SEED_FROM=n. tests/cluster/e2e/pair does it with real nodes and HAProxy.
 /// </summary>
 public sealed class OneProcessTests
 {

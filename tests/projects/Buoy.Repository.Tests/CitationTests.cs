@@ -97,7 +97,7 @@ public sealed partial class CitationTests
     }
 
     [Theory]
-    [InlineData("see RoomTests.cs, and tests/Buoy.Repository.Tests/*.cs", null)]
+    [InlineData("see RoomTests.cs, and tests/projects/Buoy.Repository.Tests/*.cs", null)]
     [InlineData("(scheduler.md, \"Placement\", \"The graph\")", null)]
     [InlineData("see NoRoom.cs", "NoRoom.cs is not there")]
     [InlineData("scheduler.md, \"Placement\" to \"No such\"", "scheduler.md has no chapter \"No such\"")]

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Buoy.Repository.Tests;
 
 /// <summary>
-/// What the manual has people type, in a block or within a sentence, is in <c>tests/e2e/manual/commands.txt</c> or is
-/// listed here. Nothing is run here: each scenario of that file fails unless its machines have run its commands.
+/// What the manual has people type, in a block or within a sentence, is in <c>tests/cluster/e2e/manual/commands.txt</c>
+/// or is listed here. Nothing is run here: each scenario of that file fails unless its machines have run its commands.
 /// </summary>
 public sealed partial class ManualTests
 {
@@ -32,7 +32,8 @@ public sealed partial class ManualTests
         ["./buoy package"] = ("PackageTests.cs", "package.sh"),
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
-        ["corosync-quorumtool -e 1"] = ("../e2e/switch/test_lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
+        ["corosync-quorumtool -e 1"] =
+            ("../../cluster/e2e/switch/test_lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
         ["./buoy demo"] = ("DemoTests.cs", "\"demo\", \"--keep\""),
         ["./buoy demo --routed"] = ("DemoTests.cs", "\"--routed\""),
         ["buoy cluster --engine corosync"] =
@@ -62,7 +63,7 @@ public sealed partial class ManualTests
     public void Commands_OfTheManual_AreRunByATest()
     {
         string tests = Path.Combine(SharedData.Repository, "tests");
-        string[] record = File.ReadAllLines(Path.Combine(tests, "e2e", "manual", "commands.txt"));
+        string[] record = File.ReadAllLines(Path.Combine(tests, "cluster/e2e", "manual", "commands.txt"));
         string[] recorded = [.. record.Where(l => l is [' ', ' ', not ' ', ..]).Select(l => l.Trim())];
         var commands = Pages.Select(p => File.ReadAllText(Path.Combine(SharedData.Repository, "docs", p + ".md")))
             .Select(text => Regex.Replace(text, "(?s)<!-- generated: commands.*?<!-- end", ""))
@@ -74,12 +75,13 @@ public sealed partial class ManualTests
             .. commands.Except(listed).Select(c => $"the manual has '{c}': run it in a scenario of commands.txt"),
             .. listed.Except(commands).Select(c => $"'{c}' is listed, but the manual does not have it"),
             .. record.Where(l => l is [not (' ' or '#'), ..])
-                .Where(s => !Directory.Exists(Path.Combine(tests, "e2e", s.Split('/')[0])))
+                .Where(s => !Directory.Exists(Path.Combine(tests, "cluster/e2e", s.Split('/')[0])))
                 .Select(s => $"'{s}' of commands.txt is in no tier"),
         ];
         Assert.True(problems.Length == 0, string.Join('\n', problems));
         Assert.All(Unrecorded.Values,
-            t => Assert.Contains(t.Words, File.ReadAllText(Path.Combine(tests, "Buoy.Lab", t.File))));
+            t => Assert.Contains(
+                t.Words, File.ReadAllText(Path.Combine(tests, "projects/Buoy.Integration.Tests", t.File))));
     }
 
     /// <summary>The reference is a generated list, and code and table rows cannot be wrapped.</summary>

@@ -12,7 +12,7 @@ internal static class RepositoryFiles
 
     /// <summary>The lines of a list in this project's directory, without its comments.</summary>
     public static string[] List(string name) =>
-        [.. File.ReadLines(Path.Combine(SharedData.Repository, "tests", "Buoy.Repository.Tests", name))
+        [.. File.ReadLines(Path.Combine(SharedData.Repository, "tests/projects/Buoy.Repository.Tests", name))
             .Where(static l => l.Length > 0 && l[0] != '#')];
 
     private static IEnumerable<string> Walk(DirectoryInfo directory) => directory.EnumerateFileSystemInfos()

@@ -9,7 +9,8 @@ namespace Buoy.Repository.Tests;
 public sealed partial class TierTests
 {
     /// <summary>The one draws for all others; the other has the forbidden words as texts.</summary>
-    private static readonly string[] Exempt = ["Common/FixedSamples.cs", "Buoy.Repository.Tests/TierTests.cs"];
+    private static readonly string[] Exempt =
+        ["projects/Common/FixedSamples.cs", "projects/Buoy.Repository.Tests/TierTests.cs"];
 
     [Fact]
     public void Sources_OfTheTests_DrawFromFixedSeedsAndHaveOneTier()

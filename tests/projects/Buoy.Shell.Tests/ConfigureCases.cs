@@ -6,7 +6,7 @@ namespace Buoy.Shell.Tests;
 /// </summary>
 public sealed class ConfigureCases
 {
-    private static readonly string List = Path.Combine(SharedData.Repository, "tests", "Buoy.Shell.Tests",
+    private static readonly string List = Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests",
         "passing.txt");
 
     public static TheoryData<string> Names()

@@ -4,7 +4,7 @@ namespace Buoy.Shell.Tests;
 public sealed class EditTests
 {
     private static readonly string Start = File.ReadAllText(
-        Path.Combine(SharedData.Repository, "tests", "Buoy.Shell.Tests", "configure", "start.xml"));
+        Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests", "configure", "start.xml"));
 
     /// <summary>Adds a good line and a bad one the first time, and mends the bad one the second time.</summary>
     private const string Editor = """

@@ -11,7 +11,7 @@ public sealed partial class MonitorCases
 {
     private static readonly string[] Forms = ["-1 -r -A -f", "-1 -n -o -t"];
 
-    private static readonly string List = Path.Combine(SharedData.Repository, "tests", "Buoy.Shell.Tests",
+    private static readonly string List = Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests",
         "monitor-passing.txt");
 
     [Fact]

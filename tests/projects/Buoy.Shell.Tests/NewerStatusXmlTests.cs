@@ -6,7 +6,8 @@ namespace Buoy.Shell.Tests;
 /// <summary>BUOY_MON_XML=2.42: crm_mon's XML as Pacemaker 3.0 prints it.</summary>
 public sealed partial class NewerStatusXmlTests
 {
-    private static readonly string Base = Path.Combine(SharedData.Repository, "tests/Buoy.Shell.Tests/tools/base.xml");
+    private static readonly string Base =
+        Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests/tools/base.xml");
 
     [Theory]
     [InlineData("2.42", "orphaned=\"false\" removed=\"false\" blocked=\"false\" maintenance=\"false\" managed=")]

@@ -15,7 +15,7 @@ namespace Buoy.Shell.Tests;
 public sealed partial class RecordedSessions
 {
     private static readonly string Folder =
-        Path.Combine(SharedData.Repository, "tests", "Buoy.Shell.Tests", "configure");
+        Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests", "configure");
 
     private static readonly string Start = File.ReadAllText(Path.Combine(Folder, "start.xml"));
 

@@ -7,8 +7,8 @@ namespace Buoy.Shell.Tests;
 /// </summary>
 public sealed class SupposedStatusTests
 {
-    private static readonly string Cib = File.ReadAllText(Path.Combine(SharedData.Repository, "tests",
-        "Buoy.Shell.Tests", "tools", "base.xml"));
+    private static readonly string Cib = File.ReadAllText(Path.Combine(SharedData.Repository,
+        "tests/projects/Buoy.Shell.Tests", "tools", "base.xml"));
 
     [Theory]
     [InlineData("node node-a unclean", "//node_state[@uname='node-a'][@crmd='offline'][@expected='member']")]

@@ -12,7 +12,7 @@ public sealed class TopTests
     [Fact]
     public void Screen_OfACluster_ShowsNodesAddressesResourcesAndFailures()
     {
-        string file = Path.Combine(SharedData.Repository, "tests", "Buoy.Shell.Tests", "tools", "base.xml");
+        string file = Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests", "tools", "base.xml");
         using var shell = new OfflineShell(File.ReadAllText(file));
         string screen = new ClusterTop(shell.Services)
             .Screen(new(CibDocument.Parse(shell.CibText), []), colour: false);

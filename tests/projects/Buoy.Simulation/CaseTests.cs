@@ -34,13 +34,13 @@ public sealed class CaseTests
     {
         for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
         {
-            string cases = Path.Combine(folder.FullName, "tests", "Buoy.Simulation", "cases");
+            string cases = Path.Combine(folder.FullName, "tests/projects/Buoy.Simulation", "cases");
             if (Directory.Exists(cases))
             {
                 return cases;
             }
         }
 
-        throw new DirectoryNotFoundException("tests/Buoy.Simulation/cases");
+        throw new DirectoryNotFoundException("tests/projects/Buoy.Simulation/cases");
     }
 }

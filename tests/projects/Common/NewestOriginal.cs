@@ -10,13 +10,13 @@ internal static class NewestOriginal
     public static string Require(string program = "usr/sbin/haproxy")
     {
         Assert.SkipUnless(File.Exists(Path.Combine(Root, program)), $"tests/originals.sh has not installed {program}");
-        return Path.Combine(SharedData.Repository, "tests", "newest.sh");
+        return Path.Combine(SharedData.Repository, "tests/tools/newest.sh");
     }
 
     /// <summary>Likewise for HAProxy 3.4, which is the reference only for the keywords that 3.2 lacks.</summary>
     public static string RequireRelease34()
     {
         _ = Require("opt/haproxy-3.4/usr/sbin/haproxy");
-        return Path.Combine(SharedData.Repository, "tests", "haproxy-3.4.sh");
+        return Path.Combine(SharedData.Repository, "tests/tools/haproxy-3.4.sh");
     }
 }

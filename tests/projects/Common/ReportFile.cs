@@ -6,8 +6,9 @@ using Xunit.Sdk;
 namespace Buoy.Tests;
 
 /// <summary>
-/// Writes xunit's messages as they happen, one JSON object a line, to the file that BUOY_REPORT names. tests/runner
-/// reads it. xunit's own JSON reporter uses standard output, where a test's child processes would write in between.
+/// Writes xunit's messages as they happen, one JSON object a line, to the file that BUOY_REPORT names.
+/// tests/tools/runner reads it. xunit's own JSON reporter uses standard output, where a test's child processes would
+/// write in between.
 /// </summary>
 public sealed class ReportFile : IRunnerReporter
 {

@@ -1,6 +1,6 @@
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Packet loss inside a node. <c>cut PORT</c> drops incoming UDP to one port, so that the ring breaks while its segment

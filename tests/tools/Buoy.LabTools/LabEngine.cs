@@ -7,7 +7,7 @@ using Buoy.Membership;
 using Buoy.Membership.Corosync;
 using Buoy.Membership.Host;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// <c>buoy-lab engine ring|corosync</c>: one cluster engine alone, driven by lines on standard input, telling what it

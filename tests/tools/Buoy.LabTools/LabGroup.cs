@@ -7,7 +7,7 @@ using Buoy.Features.Demo.Lab;
 using Buoy.Linux;
 using Buoy.Linux.Corosync;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>One process in a process group, of our daemon or of the real Corosync; driven by one thread.</summary>
 internal abstract class LabGroup : IDisposable

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Buoy.Control;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// <c>buoy-lab managed POLICY FILE</c>: a process that the availability manager keeps: it writes its pid and instance

@@ -6,7 +6,7 @@ using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;
 using Buoy.Network;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// A third host that looks who answers for an address: <c>buoy-lab owners NIC ADDRESS MS [STATION…]</c>. It asks every

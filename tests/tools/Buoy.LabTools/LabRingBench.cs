@@ -4,7 +4,7 @@ using System.Globalization;
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// <c>buoy-lab ringbench</c> (<c>./buoy bench ring</c>): process groups of our cluster daemon against those of the real

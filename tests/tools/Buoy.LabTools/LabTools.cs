@@ -1,7 +1,7 @@
 using Buoy.Features.Demo.Lab;
-using Buoy.Lab.Bench;
+using Buoy.Integration.Tests.Bench;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// <c>buoy-lab</c>: the benchmarks, load generators and fault injection that tests and <c>./buoy bench</c> start. It is

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Changes to a lab's network that the demo does not make.</summary>
 internal static class LabWiring

@@ -48,10 +48,10 @@ The lab's areas take --list, --filter NAME and --jobs N (docs/dev/lab.md):
   kernels   connection protection on Debian's kernels under qemu
   simulator the simulator's seeds that are known to fail
   times     outages, as medians; wants a machine that does nothing else
-  known     the scenarios of tests/known-failures.txt
+  known     the scenarios of tests/cluster/known-failures.txt
 
 A test that passes its time limit fails, and the others go on. A skip fails
-unless tests/runner/allowed-skips.txt allows it on this machine. In realtime and
+unless tests/tools/runner/allowed-skips.txt allows it on this machine. In realtime and
 compare, a test that failed while a CPU stalled for 100 ms is void and is
 repeated, three times at most. Nothing else is ever repeated."""
 
@@ -66,7 +66,7 @@ def parse(words):
     parser = argparse.ArgumentParser(prog="./buoy test", description=DESCRIPTION, epilog=EPILOG, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("projects", nargs="*", metavar="PROJECT",
-                        help="part of a test project's name: Membership, Shell, Lab, runner; all without one")
+                        help="part of a test project's name: Membership, Shell, Features, runner; all without one")
     parser.add_argument("--filter", metavar="NAME", help="part of a test's full name, in any case; * is a wildcard")
     parser.add_argument("--release", nargs="?", metavar="PART", help="the release gate; see --release --help")
     parser.add_argument("--hunt", metavar="MINUTES", help="look for faults with new seeds; see --hunt --help")

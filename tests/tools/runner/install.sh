@@ -18,7 +18,7 @@ do_without() {
   mkdir -p "${unavailable%/*}"; printf '%s\n' "$@" >>"$unavailable"
   echo "buoy: this system has no $*, so the tests that need that are skipped" >&2
 }
-http3() { [ "$groups" = build ] || is_unavailable aioquic || "$here/../http3/packages.sh" "$@"; }
+http3() { [ "$groups" = build ] || is_unavailable aioquic || "$here/../../balancer/http3/packages.sh" "$@"; }
 
 # Debian has no oauth2-proxy. Without it one scenario is skipped, so a failure ends nothing.
 oauth2="${DPKG_ROOT:-}/var/cache/buoy/oauth2-proxy"

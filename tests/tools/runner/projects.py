@@ -12,10 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 NATIVE = ROOT / "out" / "buoy"
 BALANCER = "Buoy.Balancer.Tests"
-LAB = "Buoy.Lab"
+LAB = "Buoy.Integration.Tests"
 TRAITS = ("realtime", "compare", "reference", "sweeps", "soak")
 LIST_SECONDS = 300
 
@@ -43,7 +43,7 @@ class Project:
 
     @property
     def directory(self):
-        return ROOT / "tests" / self.name
+        return ROOT / "tests/projects" / self.name
 
     def mentions(self, *words):
         return any(word in Path(file).read_text() for file in files(self.directory) if file.endswith(".cs")
@@ -79,7 +79,7 @@ def files(top):
 
 def find(parts):
     found = [Project(file.stem, (str(file.parent / "bin/Release/net11.0" / file.stem),))
-             for file in sorted(ROOT.glob("tests/*/*.csproj")) if "<IsTestProject>false" not in file.read_text()]
+             for file in sorted(ROOT.glob("tests/projects/*/*.csproj"))]
     found.sort(key=lambda project: (LONGEST + [project.name]).index(project.name))
     return [project for project in found + [RUNNER]
             if not parts or any(part.lower() in project.name.lower() for part in parts)]

@@ -1,4 +1,4 @@
-"""Turns xunit's messages (tests/Common/ReportFile.cs) into results."""
+"""Turns xunit's messages (tests/projects/Common/ReportFile.cs) into results."""
 import json
 from dataclasses import dataclass
 

@@ -4,8 +4,8 @@ import sys
 import unittest
 from pathlib import Path
 
-TESTS = Path(__file__).resolve().parent.parent
-sys.path.append(str(TESTS))
+CLUSTER = Path(__file__).resolve().parents[2] / "cluster"
+sys.path.append(str(CLUSTER))
 
 from lab import figures, gate, known, verdicts
 from lab.explore.search import shrink
@@ -17,8 +17,8 @@ from lab.traffic import Lasting, Seen
 
 class LabTests(unittest.TestCase):
     def test_package_passes_mypy(self):
-        result = subprocess.run(["mypy", "--cache-dir=/dev/null", "-p", "lab"], cwd=TESTS, capture_output=True,
-                                text=True)
+        result = subprocess.run(["mypy", "--config-file=../mypy.ini", "--cache-dir=/dev/null", "-p", "lab"],
+                                cwd=CLUSTER, capture_output=True, text=True)
         self.assertEqual(0, result.returncode, result.stdout + result.stderr)
 
     def test_figures_replace_only_their_own_table(self):

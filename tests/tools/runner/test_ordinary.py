@@ -3,7 +3,7 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parent.parent))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "cluster"))
 
 from lab.explore.ordinary.compare import ASPECTS, Comparison
 from lab.explore.ordinary.plan import Plan, changes, draw, events

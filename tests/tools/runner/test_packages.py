@@ -16,7 +16,7 @@ STAND_INS = {
                    'for p; do [ "$p" != "$BROKEN" ] || exit 100; echo "$p installed" >>installed; done',
     "bin/dotnet": "echo 11.0.100; mkdir -p out",
     "bin/python3": "echo the tests run",
-    "tests/http3/packages.sh": 'if [ "$1" = --check ]; then test -e http3; else touch http3; fi',
+    "tests/balancer/http3/packages.sh": 'if [ "$1" = --check ]; then test -e http3; else touch http3; fi',
     "usr/sbin/policy-rc.d": "exit 0",
 }
 
@@ -26,7 +26,7 @@ class PackageTests(unittest.TestCase):
         self.root = Path(tempfile.mkdtemp())
         self.addCleanup(shutil.rmtree, self.root)
         shutil.copy(ROOT / "buoy", self.root)
-        shutil.copytree(ROOT / "tests/runner", self.root / "tests/runner")
+        shutil.copytree(ROOT / "tests/tools/runner", self.root / "tests/tools/runner")
         for name, text in STAND_INS.items():
             (file := self.root / name).parent.mkdir(parents=True, exist_ok=True)
             file.write_text(f"#!/bin/sh\n{text}\n")
@@ -56,7 +56,7 @@ class PackageTests(unittest.TestCase):
         self.assertEqual(1, self.launch(0, lacked="dpkg").returncode)
 
     def test_another_user_first_gets_the_command(self):
-        self.assertIn(f"sudo {self.root}/tests/runner/install.sh", self.launch(1000).stdout.splitlines()[0])
+        self.assertIn(f"sudo {self.root}/tests/tools/runner/install.sh", self.launch(1000).stdout.splitlines()[0])
         self.assertFalse((self.root / "installed").exists())
 
     def test_failed_installation_ends_the_run(self):

@@ -5,7 +5,7 @@ import unittest
 from dataclasses import replace
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parent.parent))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "cluster"))
 
 from lab.slips import advice, alerts, rules
 from lab.slips.advice import Command, Knowledge

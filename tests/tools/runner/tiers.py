@@ -18,7 +18,7 @@ from report import Result
 
 LONG = ["realtime", "compare", "sweeps", "soak"]
 # The tiers that are programs of their own: those of the lab.
-SCRIPTS = sorted({"explore", "known", *(tier.name for tier in ROOT.glob("tests/e2e/[a-z]*") if tier.is_dir())})
+SCRIPTS = sorted({"explore", "known", *(tier.name for tier in ROOT.glob("tests/cluster/e2e/[a-z]*") if tier.is_dir())})
 SCRIPT_SECONDS = 4 * 3600
 
 # Seconds for a test and for a program.
@@ -28,7 +28,8 @@ LIMITS = {"default": (120, 1800), "realtime": (600, 3600), "compare": (600, 3600
 
 def script(tier):
     # Debian's Python has Debian's pytest.
-    return ["env", f"PYTHONPATH={ROOT / 'tests'}", "PYTHONDONTWRITEBYTECODE=1", "/usr/bin/python3", "-um", "lab", tier]
+    packages = f"{ROOT}/tests/cluster:{ROOT}/tests/balancer"
+    return ["env", f"PYTHONPATH={packages}", "PYTHONDONTWRITEBYTECODE=1", "/usr/bin/python3", "-um", "lab", tier]
 
 
 @functools.cache

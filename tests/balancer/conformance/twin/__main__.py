@@ -14,7 +14,7 @@ from . import compare, lab, sandbox
 from .config import Config
 from .disguise import replace_addresses, replace_secrets
 
-REPOSITORY = Path(__file__).resolve().parents[3]
+REPOSITORY = Path(__file__).resolve().parents[4]
 
 
 def arguments() -> argparse.Namespace:
@@ -22,7 +22,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("file", type=Path, help="its maps, pages and scripts are taken from its directory")
     parser.add_argument("--out", help="a directory that keeps the records; HAProxy's are used again")
     parser.add_argument("--buoy", default=os.environ.get("BUOY", REPOSITORY / "out/buoy"))
-    parser.add_argument("--haproxy", default=REPOSITORY / "tests/newest.sh")
+    parser.add_argument("--haproxy", default=REPOSITORY / "tests/tools/newest.sh")
     parser.add_argument("--share", action="append", default=[], help="a further path that the programs need")
     parser.add_argument("--plant", type=int, help="hide this line from Buoy, to see that the twin notices")
     parser.add_argument("--threads", type=int, help="Buoy's nbthread, unless the file has one")

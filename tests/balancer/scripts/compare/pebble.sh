@@ -11,7 +11,7 @@ cat >pebble.json <<C
 C
 echo '127.0.0.1 app.test' >hosts; mount --bind hosts /etc/hosts
 NEWEST_PROGRAM="$BUOY_ORIGINALS/usr/bin/pebble" PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=30 PEBBLE_AUTHZREUSE=0 \
-  "$0/../newest.sh" -config pebble.json -strict >pebble.log 2>&1 &
+  "$0/../../tools/newest.sh" -config pebble.json -strict >pebble.log 2>&1 &
 until_true listens 14000
 issued() { served -issuer | grep -q Pebble; }
 renewed() { issued && [ "$(served -serial)" != "$first" ]; }

@@ -40,7 +40,7 @@ observe() {
   cases | join - results | while read -r port rest; do echo "$rest, run $(grep -c "?$port" seen)"; done
 }
 observe >ours
-HAPROXY=$0/../newest.sh observe >theirs
+HAPROXY=$0/../../tools/newest.sh observe >theirs
 dies='POST keep die '
 diff <(grep -Ev "$dies" theirs) <(grep -Ev "$dies" ours); grep -Ec "${dies}502, run 1$" ours; wc -l <ours
 #> 6

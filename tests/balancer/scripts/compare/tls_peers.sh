@@ -36,7 +36,7 @@ pair() { # pair LISTENER CONNECTOR: the listener has a wrong port for the other,
   get 127.0.0.1:9101/a; until_true counted 9102/a; get 127.0.0.1:9102/b; until_true counted 9101/b
   kill $a $b; wait $a $b
 }
-pair "$HAPROXY" "$0/../newest.sh"; echo "HAProxy connects"
-pair "$0/../newest.sh" "$HAPROXY"; echo "Buoy connects"
+pair "$HAPROXY" "$0/../../tools/newest.sh"; echo "HAProxy connects"
+pair "$0/../../tools/newest.sh" "$HAPROXY"; echo "Buoy connects"
 #> HAProxy connects
 #> Buoy connects

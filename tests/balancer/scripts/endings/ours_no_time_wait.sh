@@ -1,4 +1,4 @@
-# No way of closing a connection to an HTTP server leaves its port in TIME_WAIT. tests/conformance/closes has more ways.
+# No way of closing a connection to an HTTP server leaves its port in TIME_WAIT. tests/balancer/conformance/closes has more ways.
 # shellcheck shell=bash
 serve <<'C'
 listen closed

@@ -1,6 +1,6 @@
 # What the scripts of this directory share.
 export PYTHONDONTWRITEBYTECODE=1
-examples=$0/../../examples
+examples=$0/../../../examples
 listens() { until_true eval "ss -Hltn | grep -q ':$1 '"; }
 show() { # show PORT/PATH [OPTIONS of curl]: the body without an error page, the status and curl's exit code
   curl -s -m 30 --path-as-is -w ' [%{http_code} %{exitcode}]' "${@:2}" "127.0.0.1:$1" | tr '\n' ' ' | sed 's/<html.*html>//; s/^ *//'; echo

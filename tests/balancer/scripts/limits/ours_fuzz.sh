@@ -1,4 +1,4 @@
-# A quick round of tests/live, which fuzzes the running program.
+# A quick round of tests/balancer/live, which fuzzes the running program.
 # Needs: libngtcp2-16 ngtcp2-client
 # shellcheck shell=bash
 if BUOY=$PROGRAM "$0/../live/run.sh" --inputs 150 >said 2>&1; then

@@ -3,7 +3,7 @@ import re
 import sys
 from pathlib import Path
 
-DOCS = Path(__file__).resolve().parents[3] / "docs"
+DOCS = Path(__file__).resolve().parents[4] / "docs"
 # The page has the reader replace the site's lines that begin with these words.
 REPLACED = "http-check", "balance"
 

@@ -98,8 +98,8 @@ is_limited() { cdn 192.0.2.7 "[1-150]" | grep -q 429; }
 until_true is_limited
 cdn 192.0.2.8 api
 
-# tests/e2e/manual/test_certbot.py runs the one that needs certbot.
-grep '^## ' "$0/../../docs/recipes.md" | cut -c4- | grep -vxFf <(printf '%s\n' "${recipes[@]#*:}")
+# tests/cluster/e2e/manual/test_certbot.py runs the one that needs certbot.
+grep '^## ' "$0/../../../docs/recipes.md" | cut -c4- | grep -vxFf <(printf '%s\n' "${recipes[@]#*:}")
 #> 301 https://www.example.com/a?b
 #> HTTP/2
 #> 21 22

@@ -1,7 +1,7 @@
 # The example's health checks, and the lines that a udp-lb section refuses.
 # shellcheck shell=bash
 for n in 20 31 32 41 42; do ip address add 192.0.2.$n/32 dev lo; done
-sed 's/bind :/bind 192.0.2.20:/; s/ check$/ check inter 100ms/' "$0/../../examples/udp/haproxy.cfg" >example
+sed 's/bind :/bind 192.0.2.20:/; s/ check$/ check inter 100ms/' "$0/../../../examples/udp/haproxy.cfg" >example
 serve <example
 PYTHONPATH=$0/udp python3 -B - <<'X' 2>&1
 from peers import *

@@ -9,7 +9,7 @@ counter() { # counter PROXY SERVER COLUMN
   api show stat | awk -F, -v p="$1" -v s="$2" -v c="$3" 'NR == 1 { while ($++n != c); } $1 == p && $2 == s { print $n }'
 }
 is() { [ "$("${@:2}")" = "$1" ]; }
-agent() { PYTHONPATH=$0/../../examples/spoe python3 "$0/verdicts/noting_agent.py" "$@" 2>/dev/null & listens 9001; }
+agent() { PYTHONPATH=$0/../../../examples/spoe python3 "$0/verdicts/noting_agent.py" "$@" 2>/dev/null & listens 9001; }
 one_message() { # one_message: spoe.conf, which sends each request's path
   printf '%s\n' 'spoe-agent a' 'messages m' 'timeout processing 100s' 'use-backend agents' \
     'spoe-message m' 'args path' 'event on-frontend-http-request' >spoe.conf

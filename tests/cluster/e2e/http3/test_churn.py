@@ -273,7 +273,8 @@ def neighbours(origin):
         relay.daemon_threads = True
         relay.socket.listen(999)
         threading.Thread(target=relay.serve_forever, daemon=True).start()
-    scripts, environment = REPOSITORY / "tests/scripts", {**os.environ, "PYTHONPATH": f"{REPOSITORY}/examples/spoe"}
+    scripts = REPOSITORY / "tests/balancer/scripts"
+    environment = {**os.environ, "PYTHONPATH": f"{REPOSITORY}/examples/spoe"}
     started = [subprocess.Popen(command, env=environment, stderr=subprocess.DEVNULL) for command in (
         ["python3", scripts / "uptime/nameserver.py"], ["python3", scripts / "verdicts/noting_agent.py"],
         [next(Path("/usr/sbin").glob("php-fpm*")), "-n", "-d", "enable_post_data_reading=0", "-RFy", "fpm.conf"])]
@@ -292,7 +293,7 @@ def test_churn(neighbours, record_property):
         at_rest = sockets(workers[0])
         clients = [(kind, pool.submit(client, kind, number)) for kind in CLIENTS for number in range(4)]
         clients.append(("h3", pool.submit(lambda: Counter(subprocess.check_output(
-            [REPOSITORY / "tests/http3/churn.py", str(PORT), str(SEED)], text=True).splitlines()))))
+            [REPOSITORY / "tests/balancer/http3/churn.py", str(PORT), str(SEED)], text=True).splitlines()))))
         while (elapsed := time.monotonic() - begun) < SECONDS:
             # The last worker serves the second half, so that a leak shows.
             if 3 * len(workers) < elapsed < SECONDS / 2:

@@ -41,7 +41,8 @@ def relay(outside, loss, rebinds):
 
 
 def curl():
-    command = ["env", f"NEWEST_PROGRAM={ORIGINALS}/usr/bin/curl", REPOSITORY / "tests/newest.sh", "-sS", "--http3-only",
+    command = ["env", f"NEWEST_PROGRAM={ORIGINALS}/usr/bin/curl", REPOSITORY / "tests/tools/newest.sh",
+               "-sS", "--http3-only",
                "--noproxy", "*", "--resolve", f"site:{PORT}:127.0.0.1", "--cacert", "site.pem", "--cert", "client.pem"]
     run([*command, "-o", "body", f"{SITE}/{len(BODY)}"])
     return run([*command, "--data-binary", "@body", SITE])
@@ -109,7 +110,7 @@ def test_client_changes(option, metric):
 def test_example_leads_from_tcp_to_quic():
     example = (REPOSITORY / "examples/http3/haproxy.cfg").read_text()
     with Balancer(example, CERTIFICATE="site.pem"):
-        command = ["env", f"NEWEST_PROGRAM={ORIGINALS}/usr/bin/curl", REPOSITORY / "tests/newest.sh", "-sSfk",
+        command = ["env", f"NEWEST_PROGRAM={ORIGINALS}/usr/bin/curl", REPOSITORY / "tests/tools/newest.sh", "-sSfk",
                    "--noproxy", "*", "-w", "%{http_version} %header{alt-svc}", "https://localhost/0"]
         assert run(command) == '2 h3=":443"; ma=3600'
         assert [run([*command, "--http3-only", family])[0] for family in ("-4", "-6")] == ["3", "3"]

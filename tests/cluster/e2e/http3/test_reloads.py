@@ -15,7 +15,7 @@ RELOADS, CLIENTS, WAITING = 20, 200, 20
 
 
 def crowd(*options):
-    process = subprocess.Popen([REPOSITORY / "tests/http3/h3client.py", "127.0.0.9", str(PORT), *options],
+    process = subprocess.Popen([REPOSITORY / "tests/balancer/http3/h3client.py", "127.0.0.9", str(PORT), *options],
                                stdout=subprocess.PIPE, text=True)
     events = map(json.loads, process.stdout)
     assert (first := next(events))["event"] == "ready", first

@@ -36,7 +36,7 @@ def test_habits(site):
     for node in both:
         node.write(HAPROXY_CFG, configuration("admin"))
         node.write("/usr/lib/ocf/resource.d/heartbeat/haproxy",
-                   (REPOSITORY / "tests/e2e/manual/haproxy-agent").read_text(), 0o755)
+                   (REPOSITORY / "tests/cluster/e2e/manual/haproxy-agent").read_text(), 0o755)
     on(both, "systemctl start corosync pacemaker")
     wait(first, BOTH_ONLINE, 180)
     # Debian's crmsh no longer takes a score for an order.

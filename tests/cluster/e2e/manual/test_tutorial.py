@@ -40,7 +40,7 @@ def test_tutorial_from_the_archive(site):
 def follow(site, install):
     sh(f"""cd {WORK}; touch {PODS}; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=kubernetes \
         -addext subjectAltName=DNS:kubernetes -keyout server.key -out server.crt""")
-    site.servers.spawn(sys.executable, REPOSITORY / "tests/kubernetes/pods.py", WORK, *SERVERS)
+    site.servers.spawn(sys.executable, REPOSITORY / "tests/cluster/kubernetes/pods.py", WORK, *SERVERS)
     (WORK / "kubeconfig").write_text(json.dumps({
         "apiVersion": "v1", "kind": "Config", "current-context": "c", "users": [{"name": "c", "user": {"token": "t"}}],
         "clusters": [{"name": "c",

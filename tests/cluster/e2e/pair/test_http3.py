@@ -42,7 +42,7 @@ def other(pair):
 
 
 def crowd(options):
-    process = subprocess.Popen([REPOSITORY / "tests/http3/h3client.py", VIP, "443", *options.split()],
+    process = subprocess.Popen([REPOSITORY / "tests/balancer/http3/h3client.py", VIP, "443", *options.split()],
                                stdout=subprocess.PIPE, text=True)
     assert json.loads(process.stdout.readline())["event"] == "ready"
     return process

@@ -61,7 +61,7 @@ class Comparison:
             self.single.shell("kill -KILL $(cat /run/pid)")
             self.process.wait()
         self.process = self.single.background("sh", "-c", 'echo $$ >/run/pid; exec "$0" -db -f /mnt/etc/haproxy.cfg',
-                                              str(REPOSITORY / "tests" / "newest.sh"))
+                                              str(REPOSITORY / "tests/tools/newest.sh"))
         until("HAProxy serves", lambda: get(8443, host=self.single.address, tls=True) and self.single.ask("show info"))
         # HAProxy forgets that a "disabled" server was enabled and then went down. Buoy must not (differences.md).
         if with_state and re.search(r" s3 \S+ 0 (4|12) ", saved):

@@ -96,7 +96,8 @@ def test_busy_clients_lose_no_request_in_moves(pair):
 
 
 def test_http3_client_leaves_after_a_move(pair):
-    client = subprocess.Popen([REPOSITORY / "tests/http3/h3client.py", VIP, "443", "--connections=1", "--pause=1"],
+    client = subprocess.Popen([REPOSITORY / "tests/balancer/http3/h3client.py", VIP, "443",
+                               "--connections=1", "--pause=1"],
                               stdout=subprocess.PIPE, text=True)
     assert json.loads(client.stdout.readline())["event"] == "ready"
     pair.move()

@@ -1,4 +1,4 @@
-"""Nodes that are alive but impaired. tests/known-failures.txt says which of these fail."""
+"""Nodes that are alive but impaired. tests/cluster/known-failures.txt says which of these fail."""
 import pytest
 
 from lab.explore.verdict import Situation, check

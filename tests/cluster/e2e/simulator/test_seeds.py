@@ -1,4 +1,4 @@
-"""The simulator's seeds in tests/known-failures.txt. The invariants that a seed breaks count as its promises."""
+"""The simulator's seeds in known-failures.txt. The invariants that a seed breaks count as its promises."""
 import re
 
 import pytest

@@ -434,7 +434,7 @@ def test_shapes_show_no_false_difference(part):
     rival.ip(f"route add default via {CLIENT}")
     site.client.ip(*(f"route add local {net} dev lo" for net in
                      ("10.0.0.0/14", "10.4.0.0/15", "192.168.7.0/24", "198.51.100.0/24")))
-    files = sorted((REPOSITORY / "tests/shapes").glob("*.cfg"))[part::2]
+    files = sorted((REPOSITORY / "tests/balancer/shapes").glob("*.cfg"))[part::2]
     Servers(site.client, {int(port) for file in files for port in re.findall(r"server .*?:(\d+)", file.read_text())})
     node, compared = site.nodes[0], 0
     for file in files:
@@ -443,7 +443,7 @@ def test_shapes_show_no_false_difference(part):
         node.write(HAPROXY_CFG, text)
         node.shell("buoy apply --force")
         (WORK / "rival.cfg").write_text(text)
-        haproxy = rival.spawn(REPOSITORY / "tests/newest.sh", "-db", "-f", WORK / "rival.cfg")
+        haproxy = rival.spawn(REPOSITORY / "tests/tools/newest.sh", "-db", "-f", WORK / "rival.cfg")
         assert until(10, lambda: "LISTEN" in rival.run("ss", "-ltn")), file.name
         for visit in drawn_requests(text, chance, 12):
             expected = predictions(node, text, visit)

@@ -118,7 +118,8 @@ class Site(Cluster):
         require(60, lambda: node.attempt(f"crm cluster witness add {GATEWAY}")[0] == 0, "the witness is added")
 
     def _add_lease(self, node: Machine) -> None:
-        mock = self.network.servers.spawn(sys.executable, REPOSITORY / "tests/kubernetes/mock.py", WORK, GATEWAY)
+        mock = self.network.servers.spawn(sys.executable, REPOSITORY / "tests/cluster/kubernetes/mock.py",
+                                          WORK, GATEWAY)
         if not mock.stdout or mock.stdout.readline() != "ready\n":
             raise Failure("the mock API servers do not start")
         node.write("/root/secret.json", (WORK / "secret.json").read_text())

@@ -21,7 +21,7 @@ ROWS = {"new-http": ("new", 600, f"http://{FLOATING}:80/"), "new-tls": ("new", 1
 ROUNDS, ROUND_SECONDS = 5, 2
 # After a stall, each waiting request would open a connection. That costs so much that the load never catches up.
 MAX_WAITING = 100
-LOADER = str(REPOSITORY / "tests/haproxy-3.4.sh")
+LOADER = str(REPOSITORY / "tests/tools/haproxy-3.4.sh")
 CONFIG = f"""global
   nbthread 1
   maxconn 4000

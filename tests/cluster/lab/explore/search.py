@@ -164,7 +164,7 @@ def main(words: Sequence[str]) -> int:
     except KeyboardInterrupt:
         print("interrupted")
     TRIED.write_text(json.dumps(sorted(tried)))
-    print("--- scenarios for tests/e2e/serving", *search.reported, *search.waiting, sep="\n\n")
+    print("--- scenarios for tests/cluster/e2e/serving", *search.reported, *search.waiting, sep="\n\n")
     possible = {pair for seed in range(20000) for pair in draw(seed).pairs() if pair[0] != "plot"}
     print(f"{len(tried & possible)} of {len(possible)} pairs of choices are tried, by this and earlier runs. "
           f"{search.counts['broken lab']} situations did not come up. Logs: {RESULTS}")

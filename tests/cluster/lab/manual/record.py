@@ -1,10 +1,10 @@
-"""tests/e2e/manual/commands.txt says which scenario runs which command of the manual. This checks that it does."""
+"""e2e/manual/commands.txt says which scenario runs which command of the manual. This checks that it does."""
 import re
 from collections.abc import Sequence
 
 from ..system import REPOSITORY
 
-FILE = REPOSITORY / "tests/e2e/manual/commands.txt"
+FILE = REPOSITORY / "tests/cluster/e2e/manual/commands.txt"
 PLACEHOLDER = r"(?<![-A-Z])[A-Z]{3,}|\bID\b|…"
 
 

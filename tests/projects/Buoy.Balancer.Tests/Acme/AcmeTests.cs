@@ -7,7 +7,7 @@ using Buoy.Tls;
 
 namespace Buoy.Balancer.Tests.Acme;
 
-/// <summary>The protocol against a mock CA. tests/scripts/tls/ours_acme*.sh run the whole balancer.</summary>
+/// <summary>The protocol against a mock CA. tests/balancer/scripts/tls/ours_acme*.sh run the whole balancer.</summary>
 public sealed class AcmeTests : IDisposable
 {
     private static readonly AcmeConfig Section = new()

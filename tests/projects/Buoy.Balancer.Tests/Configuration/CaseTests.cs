@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Tests.Configuration;
 public sealed class CaseTests
 {
     public static TheoryData<string> Cases() =>
-        [.. new CaseFiles("Buoy.Balancer.Tests/Configuration/cases", ".cfg").Names];
+        [.. new CaseFiles("tests/projects/Buoy.Balancer.Tests/Configuration/cases", ".cfg").Names];
 
     [Theory]
     [MemberData(nameof(Cases))]

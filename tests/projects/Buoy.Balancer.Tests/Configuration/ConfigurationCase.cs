@@ -37,7 +37,7 @@ internal static partial class ConfigurationCase
 
     /// <summary>Path of a file of the cases.</summary>
     public static string Folder { get; } =
-        Path.Combine(SharedData.Repository, "tests", "Buoy.Balancer.Tests", "Configuration", "cases");
+        Path.Combine(SharedData.Repository, "tests/projects/Buoy.Balancer.Tests", "Configuration", "cases");
 
     /// <summary>Loads text as a file; no names are looked up.</summary>
     public static LoadResult Load(string text)

@@ -2,7 +2,7 @@ using Buoy.Balancer.Loading;
 
 namespace Buoy.Balancer.Tests.Configuration;
 
-/// <summary>Mistakes in lines that came after 2.6. The right ones are in <c>tests/scripts/new_*.sh</c>.</summary>
+/// <summary>Mistakes in lines that came after 2.6. The right ones are in <c>scripts/new_*.sh</c>.</summary>
 public sealed class NewerLineTests
 {
     [Theory]

@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Tests.Configuration;
 public sealed partial class TlsLineTests : IDisposable
 {
     private static readonly string Lines =
-        Path.Combine(SharedData.Repository, "tests", "Buoy.Balancer.Tests", "Configuration", "tls-lines.txt");
+        Path.Combine(SharedData.Repository, "tests/projects/Buoy.Balancer.Tests", "Configuration", "tls-lines.txt");
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy").FullName;
 
     public TlsLineTests()

@@ -89,7 +89,7 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
     public void Observer_FollowsAClientUntilItsAddressIsClosed(bool onlyIdle)
     {
         const string Python = "/var/cache/buoy/aioquic/bin/python";
-        Assert.SkipUnless(File.Exists(Python), "aioquic is missing: tests/http3/packages.sh installs it");
+        Assert.SkipUnless(File.Exists(Python), "aioquic is missing: tests/balancer/http3/packages.sh installs it");
         var local = new IPEndPoint(IPAddress.Parse("127.0.0.9"), Harness.FreePort());
         var config = Load($"disabled\nfrontend g\nbind quic4@{local} ssl crt PEM", Linux.Ngtcp2.Problem).Config!;
         var state = BalancerStates.Create(config, InitialAddresses.Resolve(config));
@@ -108,7 +108,7 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
             assert finish(c).end == ORDERLY and (c.http.goaway == 0) == {onlyIdle}
             """])
         {
-            WorkingDirectory = $"{SharedData.Repository}/tests",
+            WorkingDirectory = $"{SharedData.Repository}/tests/balancer",
             RedirectStandardInput = true, RedirectStandardOutput = true,
         })!;
         var first = Next();

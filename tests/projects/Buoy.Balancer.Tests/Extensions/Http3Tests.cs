@@ -8,7 +8,7 @@ using CsCheck;
 
 namespace Buoy.Balancer.Tests.Extensions;
 
-/// <summary>The parts of HTTP/3 and QUIC that need no connection. tests/http3 has those that do.</summary>
+/// <summary>The parts of HTTP/3 and QUIC that need no connection. tests/balancer/http3 has those that do.</summary>
 public sealed unsafe class Http3Tests
 {
     private const string Get = "01080000d1d7c1500161", PostOf2 = "010b0000d4d7c1500161540132", Trailers = "01030000c2";

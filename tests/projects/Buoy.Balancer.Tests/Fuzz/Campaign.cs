@@ -34,7 +34,7 @@ internal sealed class Campaign(IFuzzTarget target, string seeds, Random random)
     {
         var coverage = new Coverage();
         _ = _inputs.RemoveAll(input => !Reaches(input, coverage));
-        Assert.True(coverage.Branches > 0, "the code is not instrumented: tests/fuzz.sh does that");
+        Assert.True(coverage.Branches > 0, "the code is not instrumented: fuzz.sh does that");
         using var watch = Watch();
         using var last = File.OpenHandle(Path.ChangeExtension(progress, ".input"), FileMode.Create, FileAccess.Write);
         long tried = 0;
@@ -54,7 +54,7 @@ internal sealed class Campaign(IFuzzTarget target, string seeds, Random random)
     {
         int before = coverage.Branches;
         byte[] input = _current = Changed();
-        // A protected page ends the process at once. tests/fuzz.sh then takes the input from this file's first line.
+        // A protected page ends the process at once. tests/tools/fuzz.sh then takes the input from this file's first line.
         RandomAccess.Write(last, Encoding.ASCII.GetBytes(Convert.ToBase64String(input) + "\n"), 0);
         bool failed = true;
         try

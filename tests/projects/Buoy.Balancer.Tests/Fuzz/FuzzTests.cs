@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 namespace Buoy.Balancer.Tests.Fuzz;
 
 /// <summary>
-/// Plays the kept seeds and a few changes of them. <c>tests/fuzz.sh</c> makes a campaign of that: it sets
+/// Plays the kept seeds and a few changes of them. <c>tests/tools/fuzz.sh</c> makes a campaign of that: it sets
 /// BUOY_FUZZ_MINUTES, and has the code tell which branches an input takes.
 /// </summary>
 public sealed class FuzzTests

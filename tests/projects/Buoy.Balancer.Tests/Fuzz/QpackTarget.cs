@@ -11,7 +11,7 @@ namespace Buoy.Balancer.Tests.Fuzz;
 /// </summary>
 internal sealed class QpackTarget : IFuzzTarget
 {
-    /// <summary>The table is the product's. tests/http3 compares it with another implementation.</summary>
+    /// <summary>The table is the product's. tests/balancer/http3 compares it with another implementation.</summary>
     private static readonly (string, string)[] Table = [.. Enumerable.Range(0, 99).Select(
         static i => Decode(i < 63 ? [0, 0, (byte)(0xc0 | i)] : [0, 0, 0xff, (byte)(i - 63)])![0])];
 

@@ -5,10 +5,10 @@ using Buoy.Balancer.Tests.Vtc;
 
 namespace Buoy.Balancer.Tests.RealProcess;
 
-/// <summary>The tables of tests/conformance (testing.md, "Conformance tables").</summary>
+/// <summary>The tables of tests/balancer/conformance (testing.md, "Conformance tables").</summary>
 public sealed class ConformanceTests
 {
-    private static readonly string Tables = Path.Combine(SharedData.Repository, "tests", "conformance");
+    private static readonly string Tables = Path.Combine(SharedData.Repository, "tests/balancer/conformance");
 
     [Fact]
     public void Page_OfDifferences_IsPrintedFromTheAcceptedOnes() => Assert.Equal(
@@ -65,7 +65,7 @@ public sealed class ConformanceTests
     [Long(Tier.Compare)]
     public void TwinAndEndings_PassMypy() => Run(new(
         SharedData.RequireProgram("mypy"),
-        "--config-file ../mypy.ini --cache-dir /dev/null -p twin -p endings -p limits -p closes")
+        "--config-file ../../mypy.ini --cache-dir /dev/null -p twin -p endings -p limits -p closes")
     {
         WorkingDirectory = Tables,
     });

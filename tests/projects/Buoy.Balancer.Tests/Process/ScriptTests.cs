@@ -4,16 +4,16 @@ using Buoy.Balancer.Tests.Vtc;
 namespace Buoy.Balancer.Tests.RealProcess;
 
 /// <summary>
-/// The scripts of tests/scripts: what an operator types, with ours and with the original. Each prints what its lines
-/// that begin with <c>#></c> say. <c>#buoy></c> and <c>#haproxy></c> are lines of one program only.
-/// <c>#words></c> is a line of Buoy's, in whose place HAProxy prints one in its own words.
-/// Scripts named <c>ours_*</c> run only with Buoy. Those in <c>3.4</c> have that HAProxy as their original. By hand:
-/// <c>HAPROXY=… tests/scripts/run.sh NAME</c>.
+/// The scripts of tests/balancer/scripts: what an operator types, with ours and with the original. Each prints what its
+/// lines that begin with <c>#></c> say. <c>#buoy></c> and <c>#haproxy></c> are lines of one program only.
+/// <c>#words></c> is a line of Buoy's, in whose place HAProxy prints one in its own words. Scripts named <c>ours_*</c>
+/// run only with Buoy. Those in <c>3.4</c> have that HAProxy as their original. By hand: <c>HAPROXY=…
+/// tests/balancer/scripts/run.sh NAME</c>.
 /// </summary>
 public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
 {
     private static readonly CaseFiles Files =
-        new("scripts", ".sh", "acme_lib", "compare", "lib", "run", "tls_lib", "tls_shapes");
+        new("tests/balancer/scripts", ".sh", "acme_lib", "compare", "lib", "run", "tls_lib", "tls_shapes");
 
     public static TheoryData<string> Scripts => Files.Rows;
 

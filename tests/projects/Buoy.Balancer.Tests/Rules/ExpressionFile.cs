@@ -28,7 +28,7 @@ internal sealed class ExpressionFile
     }
 
     public static string Folder { get; } =
-        Path.Combine(SharedData.Repository, "tests", "Buoy.Balancer.Tests", "Rules", "expressions");
+        Path.Combine(SharedData.Repository, "tests/projects/Buoy.Balancer.Tests", "Rules", "expressions");
 
     /// <summary>Folder of maps and lists.</summary>
     public static string Files { get; } = Path.Combine(Folder, "files");

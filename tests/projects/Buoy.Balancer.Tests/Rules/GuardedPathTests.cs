@@ -4,7 +4,7 @@ using Buoy.Http;
 
 namespace Buoy.Balancer.Tests.Rules;
 
-/// <summary>tests/e2e/serving/test_spellings.py draws further spellings, and asks nginx and Apache.</summary>
+/// <summary>tests/cluster/e2e/serving/test_spellings.py draws further spellings, and asks nginx and Apache.</summary>
 public sealed class GuardedPathTests
 {
     [Theory]

@@ -45,7 +45,7 @@ internal sealed partial class RulePair
     }
 
     public static string Folder { get; } = Path.Combine(
-        SharedData.Repository, "tests", "Buoy.Balancer.Tests", "Rules", "scenarios");
+        SharedData.Repository, "tests/projects/Buoy.Balancer.Tests", "Rules", "scenarios");
 
     /// <summary>What both programs made of the scenario: ours and the original's transcript.</summary>
     public static (string Ours, string Original) Play(string name)

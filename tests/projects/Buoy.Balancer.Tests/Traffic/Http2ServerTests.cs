@@ -4,8 +4,8 @@ using Buoy.Balancer.Tests.Vtc;
 namespace Buoy.Balancer.Tests.Traffic;
 
 /// <summary>
-/// The scenarios of tests/http2: gRPC, nginx, WebSockets and a scripted HTTP/2 server give the same results behind Buoy
-/// and behind HAProxy 3.2.
+/// The scenarios of tests/balancer/http2: gRPC, nginx, WebSockets and a scripted HTTP/2 server give the same results
+/// behind Buoy and behind HAProxy 3.2.
 /// </summary>
 public sealed class Http2ServerTests
 {
@@ -15,7 +15,7 @@ public sealed class Http2ServerTests
     private static readonly (string Package, string Module)[] Modules =
         [("grpcio", "grpc"), ("h2", "h2"), ("websockets", "websockets")];
 
-    private static readonly CaseFiles Files = new("http2", ".txt");
+    private static readonly CaseFiles Files = new("tests/balancer/http2", ".txt");
 
     public static TheoryData<string> Scenarios => [.. Files.Names];
 
@@ -59,7 +59,7 @@ public sealed class Http2ServerTests
                 Directory.Exists($"/usr/lib/python3/dist-packages/{module}"), $"python3-{package} is not installed");
         }
 
-        string script = Path.Combine(SharedData.Repository, "tests", "http2", file);
+        string script = Path.Combine(SharedData.Repository, "tests/balancer/http2", file);
         using var p = System.Diagnostics.Process.Start(new ProcessStartInfo(
             "unshare", ["-npf", "--kill-child", "--mount-proc", Python, "-B", script, .. arguments])
         {

@@ -4,17 +4,19 @@ using Buoy.Balancer.Tests.Vtc;
 namespace Buoy.Balancer.Tests.Traffic;
 
 /// <summary>
-/// The examples, and the files of tests/shapes, which are written as people write them. tests/conformance/twin.sh
-/// compares what clients, servers, the log and the statistics see with Buoy and with HAProxy 3.2.
+/// The examples, and the files of tests/balancer/shapes, which are written as people write them.
+/// tests/balancer/conformance/twin.sh compares what clients, servers, the log and the statistics see with Buoy and with
+/// HAProxy 3.2.
 /// </summary>
 public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    private const string Ties = "tests/conformance/twin/ties.cfg";
+    private const string Ties = "tests/balancer/conformance/twin/ties.cfg";
 
     /// <summary>HAProxy has no udp-lb section, and the twin has no stand-ins for FastCGI and SPOE.</summary>
     private static IEnumerable<string> Files =>
-        new CaseFiles("shapes", ".cfg").Names.Select(static name => $"tests/shapes/{name}.cfg")
-            .Concat(new CaseFiles("../examples", ".cfg", "udp", "fastcgi", "spoe").Names
+        new CaseFiles("tests/balancer/shapes", ".cfg").Names
+            .Select(static name => $"tests/balancer/shapes/{name}.cfg")
+            .Concat(new CaseFiles("examples", ".cfg", "udp", "fastcgi", "spoe").Names
                 .Select(static name => $"examples/{name}.cfg")).Append(Ties);
 
     /// <summary>The files take turns, so that the gate sees each of these in its time.</summary>
@@ -55,7 +57,7 @@ public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
     [Long(Tier.Compare)]
     public void Twin_WithARuleThatOnlyHaproxyHas_NamesTheDifference()
     {
-        const string Shape = "tests/shapes/api_limits.cfg";
+        const string Shape = "tests/balancer/shapes/api_limits.cfg";
         var (status, text) = Twin(RequireBoth(), Shape, Plant(Shape, "X-Frame-Options"));
         Assert.Contains("\nclient header x-frame-options", text);
         Assert.Equal(1, status);
@@ -76,7 +78,7 @@ public sealed class ShapeTests(SideBySide runs) : IClassFixture<SideBySide>
 
     private static (int Status, string Text) Twin(string ours, params string[] arguments)
     {
-        string script = Path.Combine(SharedData.Repository, "tests", "conformance", "twin.sh");
+        string script = Path.Combine(SharedData.Repository, "tests/balancer/conformance", "twin.sh");
         using var p = System.Diagnostics.Process.Start(new ProcessStartInfo(script, arguments)
         {
             RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = SharedData.Repository,

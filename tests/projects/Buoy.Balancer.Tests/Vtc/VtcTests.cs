@@ -3,12 +3,12 @@ using System.Diagnostics;
 namespace Buoy.Balancer.Tests.Vtc;
 
 /// <summary>
-/// The programs of tests/vtc under Debian's varnishtest, with ours and with the original: a program that the original
-/// does not pass says nothing about ours. By hand: tests/vtc/run.sh.
+/// The programs of tests/balancer/vtc under Debian's varnishtest, with ours and with the original: a program that the
+/// original does not pass says nothing about ours. By hand: tests/balancer/vtc/run.sh.
 /// </summary>
 public sealed class VtcTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    private static readonly CaseFiles Files = new("vtc", ".vtc");
+    private static readonly CaseFiles Files = new("tests/balancer/vtc", ".vtc");
 
     public static TheoryData<string> Programs => Files.Rows;
 

@@ -26,7 +26,7 @@ internal sealed class EditedFile : IDisposable
     public static string Style(string name) => File.ReadAllText(System.IO.Path.Combine(Styles, $"{name}.cfg"));
 
     public static string Styles =>
-        System.IO.Path.Combine(Buoy.Tests.SharedData.Repository, "tests", "Buoy.Cluster.Tests", "Sites", "styles");
+        System.IO.Path.Combine(Buoy.Tests.SharedData.Repository, "tests/projects/Buoy.Cluster.Tests/Sites/styles");
 
     /// <param name="tls">plain, cert or acme.</param>
     public static WebSite Site(string tls, params string[] names) => WebSite.Parse(new(

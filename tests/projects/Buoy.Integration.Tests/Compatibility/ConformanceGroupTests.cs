@@ -1,4 +1,4 @@
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Process groups: those of our daemon over its socket, and those of Debian's corosync over libcpg, with the same

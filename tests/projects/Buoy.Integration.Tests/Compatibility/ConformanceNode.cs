@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>One engine in a namespace (<c>buoy-lab engine</c>) and everything that it has told so far.</summary>
 internal sealed class ConformanceNode : IDisposable

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// What <see cref="Buoy.Membership.IClusterEngine"/> promises, with the same expectations on our ring and on Debian's

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Three machines for the conformance suite. On the engine "corosync" each of them runs Debian's corosync, in

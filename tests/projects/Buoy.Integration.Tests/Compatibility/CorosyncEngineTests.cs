@@ -1,6 +1,6 @@
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The whole cluster daemon on Debian's corosync: <c>buoy cluster --engine corosync</c>.</summary>
 [Long(Tier.Compare)]

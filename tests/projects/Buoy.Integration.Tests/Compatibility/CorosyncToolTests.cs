@@ -1,4 +1,4 @@
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Our corosync tools against Debian's, on one node whose daemon stands on the real corosync: both tell of the same

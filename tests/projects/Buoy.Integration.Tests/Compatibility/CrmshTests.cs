@@ -1,7 +1,7 @@
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The real crmsh drives a live cluster of three nodes: it finds our tools under Pacemaker's names, because the daemon

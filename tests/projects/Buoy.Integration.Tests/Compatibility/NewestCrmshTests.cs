@@ -1,7 +1,7 @@
 using Buoy.Features.Demo.Lab;
 using Buoy.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>crmsh 5, in the root with the newest originals, runs <c>crmsh-commands.txt</c> on our tools.</summary>
 [Long(Tier.Soak)]
@@ -37,7 +37,8 @@ public sealed class NewestCrmshTests(ITestOutputHelper output)
         c.AwaitAllOnline();
         c.World.InNode(c.First, ["sh", "-ec", Preparation, "sh", root, c.Program]).Require("our tools in the root");
         string[] lines = [.. File.ReadLines(
-                Path.Combine(SharedData.Repository, "tests/Buoy.Lab/Compatibility/crmsh-commands.txt"))
+                Path.Combine(SharedData.Repository,
+                    "tests/projects/Buoy.Integration.Tests/Compatibility/crmsh-commands.txt"))
             .Where(l => !l.StartsWith('#') && (live || !l.StartsWith("live: ", StringComparison.Ordinal)))
             .Select(l => l.Replace("live: ", "").Replace("ONE", c.First).Replace("TWO", c.Second))];
         string[] source = live ? [] : ["CIB_file=/tmp/cib.xml"];

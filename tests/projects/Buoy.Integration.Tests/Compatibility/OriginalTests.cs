@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Features.Demo;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>What the originals say of the same input.</summary>
 [Long(Tier.Compare)]

@@ -1,6 +1,6 @@
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>A new program checks the files as the running daemon uses them. The lab has the package.</summary>
 public sealed class UpgradeCheckTests

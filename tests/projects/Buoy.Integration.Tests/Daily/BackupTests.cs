@@ -4,7 +4,7 @@ using Buoy.Features.Demo.Lab;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 public sealed class BackupTests : IDisposable
 {

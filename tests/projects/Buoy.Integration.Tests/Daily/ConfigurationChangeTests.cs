@@ -4,7 +4,7 @@ using Buoy.Cib;
 using Buoy.Features.Daily;
 using Buoy.Features.Migrate;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>What <c>buoy address</c> and <c>buoy migrate --apply</c> make of a configuration.</summary>
 public sealed class ConfigurationChangeTests

@@ -2,7 +2,7 @@ using Buoy.Composition;
 using Buoy.Control;
 using Buoy.Features.Probes;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 public sealed class ProbeCommandTests
 {

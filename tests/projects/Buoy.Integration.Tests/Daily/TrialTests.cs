@@ -3,7 +3,7 @@ using Buoy.Balancer.Trials;
 using Buoy.Control;
 using Buoy.Features.Apply.Trials;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 public sealed class TrialTests
 {

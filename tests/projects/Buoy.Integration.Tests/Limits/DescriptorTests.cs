@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Daemons that start with systemd's soft limit of 1024 open files, and some that cannot raise it.</summary>
 public sealed class DescriptorTests
@@ -34,7 +34,7 @@ public sealed class DescriptorTests
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "connection protection needs root");
         string host = $"{LabNetwork.Seed.Client}";
-        string script = Path.Combine(SharedData.Repository, "tests", "Buoy.Lab", "Limits", "paused_downloads.py");
+        string script = $"{SharedData.Repository}/tests/projects/Buoy.Integration.Tests/Limits/paused_downloads.py";
         Process load = null!;
         using var c = new SmokeCluster($"\ndefaults\nlisten files\n bind :7001\n server s {host}:8001\n", lab =>
         {

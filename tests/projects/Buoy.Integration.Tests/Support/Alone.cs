@@ -1,4 +1,4 @@
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Tests that keep the CPUs busy run after the others, one at a time: they would delay other clusters' timers.

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// A world with the seed's cluster running in it, for one test. Skips where namespaces cannot be made or nothing is
@@ -223,7 +223,7 @@ internal sealed class LabCluster : IDisposable
         using (Power)
         using (Client)
         {
-            var lines = File.ReadLines(Path.Combine(SharedData.Repository, "tests/bugs-in-logs.txt"));
+            var lines = File.ReadLines(Path.Combine(SharedData.Repository, "tests/tools/bugs-in-logs.txt"));
             string pattern = string.Join('|', lines.Where(static line => line is not ['#', ..]));
             string bugs = string.Concat(World.Nodes.Select(node => World.InNode(node, search, pattern).Output));
             Assert.True(bugs.Length == 0, $"A node has logged a bug:\n{bugs}");

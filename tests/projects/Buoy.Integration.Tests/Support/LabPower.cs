@@ -1,6 +1,6 @@
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The power switch of the lab's nodes, and the fence agent <c>fence_lab</c> that presses it. The agent runs in a node

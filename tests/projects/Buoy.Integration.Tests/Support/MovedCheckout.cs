@@ -1,4 +1,4 @@
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>The program and the example at another path, which only one command sees.</summary>
 internal static class MovedCheckout

@@ -1,4 +1,4 @@
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// The stories of <see cref="WitnessTests"/> with two faults. The tests of one class run one after the other, so these

@@ -7,9 +7,9 @@ using System.Text.Json.Nodes;
 using Buoy.Features.Demo.Lab;
 using Buoy.Features.Witness;
 using Buoy.Features.Witness.Protocol;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Two real nodes whose witness is a Lease on two API servers: mocks, or the programs in the folder that
@@ -131,7 +131,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
         using var own = Certificate(address);
         File.WriteAllText(Path.Combine(_folder, "server.crt"), own.ExportCertificatePem());
         File.WriteAllText(Path.Combine(_folder, "server.key"), own.GetECDsaPrivateKey()!.ExportECPrivateKeyPem());
-        string scripts = Path.Combine(SharedData.Repository, "tests", "kubernetes");
+        string scripts = Path.Combine(SharedData.Repository, "tests/cluster/kubernetes");
         var servers = c.World.StartInHost("dns-01", Environment.GetEnvironmentVariable("BUOY_KUBERNETES") is { } real
             ? ["bash", $"{scripts}/real.sh", _folder, address, real]
             : [SharedData.RequireProgram("python3"), $"{scripts}/mock.py", _folder, address, refused]);

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Buoy.Features.Demo.Lab;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>Two of our nodes with Debian's corosync-qnetd as their quorum device.</summary>
 [Long(Tier.Compare)]

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
-using Buoy.Lab;
+using Buoy.Integration.Tests;
 
-namespace Buoy.LabTests;
+namespace Buoy.Integration.Tests;
 
 /// <summary>
 /// Two real nodes with <c>buoy witness</c> on a third host; a fourth asks every 4 ms who answers for the address. H

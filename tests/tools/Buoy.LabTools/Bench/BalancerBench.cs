@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>
 /// <c>./buoy bench</c>: balancers on the same configuration, each in a network namespace with a server of its own,
@@ -67,7 +67,7 @@ internal static class BalancerBench
         var rate = new Option<int>("--rate") { DefaultValueFactory = _ => 10_000, HelpName = "N",
             Description = "requests per second of rate100 and rate10k" };
         var newest = new Option<string>("--newest") { HelpName = "SCRIPT",
-            Description = "tests/newest.sh: its HAProxy is the peer, and all use its OpenSSL; --other overrides it" };
+            Description = "newest.sh: its HAProxy is the peer, and all use its OpenSSL; --other overrides it" };
         var noNginx = new Option<bool>("--no-nginx") { Description = "leave nginx out" };
         var connections = new Option<int>("--connections", "-c") { DefaultValueFactory = _ => 64, HelpName = "N" };
         var other = new Option<string>("--other")

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text;
 using Buoy.Linux.Sockets;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>
 /// <c>buoy-lab benchbackend [ADDRESS:]PORT</c>: the server behind the balancers that are compared, one thread. The

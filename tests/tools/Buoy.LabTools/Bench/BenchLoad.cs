@@ -4,7 +4,7 @@ using System.Text;
 using Buoy.Linux;
 using Buoy.Linux.Sockets;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>
 /// <c>buoy-lab benchload KIND [ADDRESS:]PORT CONNECTIONS SECONDS [WARM]</c>: the clients, one thread. Kinds: connect

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>One balancer in a network namespace of its own with a server of its own; ends all it started.</summary>
 internal sealed class BenchSide : IDisposable

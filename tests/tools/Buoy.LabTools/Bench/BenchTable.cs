@@ -1,7 +1,7 @@
 using System.Globalization;
 using Spectre.Console;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>The benchmark's result: Buoy's medians, and their ratios to the peers'.</summary>
 internal sealed class BenchTable

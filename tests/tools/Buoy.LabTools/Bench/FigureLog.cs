@@ -1,8 +1,8 @@
 using System.Globalization;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
-/// <summary>Reports a cell of a table in docs/dev/figures.md to tests/lab/figures.py, if that has started us.</summary>
+/// <summary>Reports a cell of a table in docs/dev/figures.md to the lab's figures.py, if that has started us.</summary>
 internal static class FigureLog
 {
     public static void Record(string table, string row, string column, IEnumerable<double> rounds)

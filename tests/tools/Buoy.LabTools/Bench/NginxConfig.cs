@@ -1,4 +1,4 @@
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>The benchmark's listeners for nginx, tuned as a proxy: no log, kept connections, no files.</summary>
 internal static class NginxConfig

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Runtime.InteropServices;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>
 /// <c>./buoy bench site</c>: each <see cref="SiteRow"/> on Buoy and on two HAProxy processes, loaded by turns.
@@ -24,7 +24,7 @@ internal static class SiteBench
         {
             DefaultValueFactory = _ => 3000, Description = "requests per second; 0 = as many as are served",
         };
-        var newest = new Option<string>("--newest") { Description = "tests/newest.sh: its HAProxy and its OpenSSL" };
+        var newest = new Option<string>("--newest") { Description = "newest.sh: its HAProxy and its OpenSSL" };
         var own = new Option<string>("--ours") { Description = "how Buoy is run; {cfg} is the configuration's path" };
         var before = new Option<string>("--before")
         {

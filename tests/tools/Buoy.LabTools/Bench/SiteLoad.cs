@@ -7,7 +7,7 @@ using System.Text;
 using Buoy.Features.Demo.Lab;
 using Buoy.Linux;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>
 /// <c>buoy-lab siteload ROW RATE CONNECTIONS</c>: browsers on kept connections, a thread each. For each line of its

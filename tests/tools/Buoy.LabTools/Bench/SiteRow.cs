@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>A row of <c>./buoy bench site</c>: a configuration as people run it, and its files.</summary>
 /// <param name="Rules">Lines of the frontend, and sections behind it. @ is the directory of its files.</param>

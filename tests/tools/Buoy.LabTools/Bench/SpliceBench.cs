@@ -4,7 +4,7 @@ using System.Globalization;
 using Buoy.Features.Demo;
 using Buoy.Features.Demo.Lab;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>
 /// <c>./buoy bench splice-cost</c>: processor time of connections that the kernel passes on, beside HAProxy's, which

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Buoy.Lab.Bench;
+namespace Buoy.Integration.Tests.Bench;
 
 /// <summary>A workload over TLS, made by nghttp2's <c>h2load</c>.</summary>
 /// <param name="Size">Bytes of each answer.</param>
