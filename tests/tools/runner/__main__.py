@@ -6,6 +6,7 @@ import signal
 import sys
 import time
 
+import changes
 import projects
 import summary
 import tiers
@@ -68,6 +69,9 @@ def parse(words):
     parser.add_argument("projects", nargs="*", metavar="PROJECT",
                         help="part of a test project's name: Membership, Shell, Features, runner; all without one")
     parser.add_argument("--filter", metavar="NAME", help="part of a test's full name, in any case; * is a wildcard")
+    parser.add_argument("--changed", action="store_true",
+                        help="only the projects that depend on what is not committed yet")
+    parser.add_argument("--since", metavar="COMMIT", help="as --changed, with all commits that COMMIT lacks")
     parser.add_argument("--release", nargs="?", metavar="PART", help="the release gate; see --release --help")
     parser.add_argument("--hunt", metavar="MINUTES", help="look for faults with new seeds; see --hunt --help")
     parser.add_argument("--area", dest="long", choices=[*tiers.LONG, *tiers.SCRIPTS], metavar="NAME",
@@ -105,6 +109,14 @@ def exec_script(words):
 
 def run(options):
     chosen = projects.find(options.projects)
+    if options.changed or options.since:
+        files = changes.files_since(options.since or "HEAD")
+        chosen = changes.affected(chosen, files)
+        if not chosen:
+            print("no test depends on a changed file; --since COMMIT adds committed changes")
+            print("0 passed, 0 failed, 0 skipped")
+            return 0
+        print(f"changed files: {len(files)}. Their tests: {', '.join(project.name for project in chosen)}")
     names = tiers.LONG if options.long == "all" else [options.long or "default"]
     if options.long == "all" and not options.projects and not options.filter:
         names = [*names, *tiers.SCRIPTS]
