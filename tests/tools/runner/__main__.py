@@ -120,7 +120,8 @@ def run(options):
     names = tiers.LONG if options.long == "all" else [options.long or "default"]
     if options.long == "all" and not options.projects and not options.filter:
         names = [*names, *tiers.SCRIPTS]
-    if not options.list and any(project.needs_native() for project in chosen):
+    needs_native = not options.list and any(project.needs_native() for project in chosen)
+    if needs_native and options.long:
         projects.build_native()
     if options.long and not options.list and any(project.name == projects.LAB for project in chosen):
         projects.build_lab_tools()
@@ -137,10 +138,16 @@ def run(options):
             print(f"{case.tier:9} {case.name}")
         return 0
 
+    def build_native():
+        """Most of it uses one CPU. The default tier bounds no times, so its other tests can use the rest."""
+        nonlocal built
+        projects.build_native()
+        built = time.monotonic()
+
     results, seconds = [], {}
     for tier in names:
         start = time.monotonic()
-        results += tiers.run(tier, cases, options)
+        results += tiers.run(tier, cases, options, build_native if needs_native and not options.long else None)
         seconds[tier] = time.monotonic() - start
     if not results:
         elsewhere = sorted({case.tier for found in cases.values() for case in found})

@@ -18,10 +18,13 @@ BALANCER = "Buoy.Balancer.Tests"
 LAB = "Buoy.Integration.Tests"
 TRAITS = ("realtime", "compare", "reference", "sweeps", "soak")
 LIST_SECONDS = 300
+# As in the launcher.
+COMPILERS = {"DOTNET_gcConcurrent": "0", "DOTNET_GCDynamicAdaptationMode": "0", "DOTNET_TieredPGO": "0"}
 
 # The longest start first, so that the short ones fill the gaps at the end.
-LONGEST = [BALANCER, "Buoy.Simulation", LAB, "Buoy.Cluster.Tests", "Buoy.Network.Tests", "Buoy.Splice.Tests",
-           "Buoy.Repository.Tests", "Buoy.Shell.Tests", "Buoy.Replication.Tests", "Buoy.Agents.Tests"]
+LONGEST = [BALANCER, "Buoy.Simulation", LAB, "Buoy.Cluster.Tests", "Buoy.Features.Tests", "Buoy.Network.Tests",
+           "Buoy.Repository.Tests", "Buoy.Splice.Tests", "Buoy.Replication.Tests", "Buoy.Agents.Tests",
+           "Buoy.Shell.Tests"]
 
 
 class Failure(Exception):
@@ -117,7 +120,7 @@ def build(chosen, everything):
         # To a file: the compiler's server stays, and would keep a pipe open.
         with tempfile.TemporaryFile("w+", errors="replace") as log:
             if subprocess.run(["dotnet", "build", target, "-c", "Release", "--tl:off", "-v", "q", "-clp:ErrorsOnly"],
-                              stdin=subprocess.DEVNULL, stdout=log, stderr=log).returncode != 0:
+                              env=os.environ | COMPILERS, stdin=subprocess.DEVNULL, stdout=log, stderr=log).returncode != 0:
                 log.seek(0)
                 raise Failure(log.read())
     for project in old:

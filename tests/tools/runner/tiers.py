@@ -13,6 +13,7 @@ import program
 import skips
 import stalls
 import summary
+import turns
 from projects import BALANCER, LAB, ROOT
 from report import Result
 
@@ -79,23 +80,24 @@ def _run_script(tier):
         return Result(tier, "failed", f"it did not end within {SCRIPT_SECONDS} s")
 
 
-def run(tier, cases, options):
+def run(tier, cases, options, build=None):
+    """`build` makes the native program, beside the tests that do not need it."""
     if options.long:
         print(f"--- {tier}" + (f", repeat with BUOY_SEED_FROM={_first_seed()}" if tier == "soak" else ""))
     with processes.nothing_left():
         if tier in SCRIPTS:
             return [_run_script(tier)]
-        planned, results = jobs(tier, cases), []
+        planned = jobs(tier, cases)
         calm = tier in ("realtime", "compare") and not options.once
         if not processes.can_isolate():
             print("no network namespace can be made: one test program at a time")
-        with ThreadPoolExecutor(options.jobs if processes.can_isolate() and not calm else 1) as pool:
+        places = options.jobs if processes.can_isolate() and not calm else 1
+        run_job = functools.partial(_run_job, calm=calm, options=options)
+        with ThreadPoolExecutor(places) as pool:
             try:
+                results = turns.run(pool, places, [job for job in planned if job.network], run_job, build)
                 # A job on the machine's own network runs when the others have ended.
-                for together in (True, False):
-                    for done in pool.map(lambda job: _run_job(job, calm, options),
-                                         [job for job in planned if job.network == together]):
-                        results += done
+                results += turns.run(pool, places, [job for job in planned if not job.network], run_job)
             except BaseException:
                 program.interrupted.set()
                 raise
