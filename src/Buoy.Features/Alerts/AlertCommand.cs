@@ -4,8 +4,9 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
 using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Alerts;
 

@@ -4,6 +4,7 @@ using Buoy.Catalog;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Buoy.Agents;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Apply.Trees;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Replication;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Relay;
+using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Top;

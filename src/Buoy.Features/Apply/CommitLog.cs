@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Replication;
 
 namespace Buoy.Features.Apply;

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Replication;
 

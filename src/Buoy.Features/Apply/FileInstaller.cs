@@ -1,8 +1,9 @@
 using System.Text;
 using Buoy.Agents;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
-using static Buoy.Features.Apply.Sharing.FilePaths;
+using static Buoy.Features.Floor.FilePaths;
 
 namespace Buoy.Features.Apply;
 

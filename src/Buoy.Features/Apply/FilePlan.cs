@@ -1,6 +1,6 @@
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
-using static Buoy.Features.Apply.Sharing.FilePaths;
+using static Buoy.Features.Floor.FilePaths;
 
 namespace Buoy.Features.Apply;
 

@@ -5,6 +5,7 @@ using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Apply.Trees;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply;

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply;

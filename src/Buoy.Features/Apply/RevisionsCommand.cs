@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Apply;
 

@@ -1,8 +1,7 @@
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib.Persistence;
-using Buoy.Features.Invocation;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Transport;
 

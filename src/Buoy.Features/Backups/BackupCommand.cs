@@ -1,12 +1,10 @@
 using System.CommandLine;
 using Buoy.Control;
-using Buoy.Features.Daily;
-using Buoy.Features.Invocation;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Backups;
 

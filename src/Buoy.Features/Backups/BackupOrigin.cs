@@ -1,5 +1,5 @@
-using Buoy.Features.Evidence;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Linux;
 
 namespace Buoy.Features.Backups;

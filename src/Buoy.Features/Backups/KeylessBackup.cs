@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Features.Floor;
 using Buoy.Features.Setup;
 using Buoy.Linux.Files;
 

@@ -5,7 +5,7 @@ using Buoy.Cib;
 using Buoy.Cib.Persistence;
 using Buoy.Control;
 using Buoy.Features.Apply.Sharing;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Service;

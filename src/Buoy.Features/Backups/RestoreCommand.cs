@@ -3,16 +3,14 @@ using System.Text;
 using System.Xml.Linq;
 using Buoy.Cluster.Migrations;
 using Buoy.Control;
-using Buoy.Features.Daily;
-using Buoy.Features.Evidence;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 using Buoy.Features.Setup;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Backups;
 

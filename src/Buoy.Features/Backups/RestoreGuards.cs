@@ -1,10 +1,8 @@
 using System.Text;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Evidence;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
-using Buoy.Features.Relay;
-using Buoy.Features.Setup;
 using Buoy.Membership.Host;
 using Buoy.Shell.Cluster;
 

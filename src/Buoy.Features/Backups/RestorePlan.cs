@@ -1,4 +1,4 @@
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Backups;

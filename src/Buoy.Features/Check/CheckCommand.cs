@@ -4,7 +4,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Protection;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
@@ -80,7 +80,7 @@ internal static class CheckCommand
         var resources = cib is null ? null : new CibResources(cib.Root).Primitives;
         var configured = directory is null ? resources?.FirstOrDefault(static p => p.IsBalancer) : null;
         var files = configured is null
-            ? [In("haproxy.cfg", Setup.NodeFiles.Balancer)] : ServiceModel.FilesOf(configured);
+            ? [In("haproxy.cfg", NodeFiles.Balancer)] : ServiceModel.FilesOf(configured);
         bool hasBalancer = File.Exists(files[0]) || resources?.Any(static p => p.Type == "haproxy") != false;
         var balancer = hasBalancer ? LoadBalancerConfig(files, error) : null;
         if (balancer is null && ring is null && cib is null)

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Draining;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Shell.Cluster;

@@ -7,7 +7,8 @@ using Buoy.Cib;
 using Buoy.Cluster.Migrations;
 using Buoy.Control;
 using Buoy.Features.Apply.Trees;
-using Buoy.Features.Invocation;
+using Buoy.Features.Draining;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Shell.Terminal;
@@ -207,7 +208,7 @@ internal static class UpgradeCheck
             return [];
         }
 
-        return Values(resource, "conffile").Select(static f => f ?? Setup.NodeFiles.Balancer).Where(Path.Exists);
+        return Values(resource, "conffile").Select(static f => f ?? NodeFiles.Balancer).Where(Path.Exists);
     }
 
     private static bool IsBuoy(string path, RunningService daemon)

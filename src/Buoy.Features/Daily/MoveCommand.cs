@@ -1,7 +1,9 @@
 using System.CommandLine;
+using Buoy.Features.Addresses;
 using Buoy.Features.Drill;
+using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Daily;
 

@@ -1,13 +1,13 @@
 using System.CommandLine;
 using Buoy.Control;
-using Buoy.Features.Invocation;
-using Buoy.Features.Relay;
+using Buoy.Features.Addresses;
+using Buoy.Features.Floor;
 using Buoy.Features.Removal;
 using Buoy.Service;
 using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Daily;
 
@@ -252,7 +252,7 @@ internal static class NodeCommand
             }
 
             return $"the vote of {name} to go. If corosync.conf differs between the nodes, run here: crm cluster copy "
-                + $"{Setup.NodeFiles.Corosync} {string.Join(' ', others.Select(static m => m.Name))} "
+                + $"{NodeFiles.Corosync} {string.Join(' ', others.Select(static m => m.Name))} "
                 + "&& crm corosync reload";
         }
     }

@@ -1,7 +1,8 @@
 using System.CommandLine;
 using Buoy.Cib;
+using Buoy.Features.Floor;
 using Buoy.Features.Traffic;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Daily;
 

@@ -2,9 +2,9 @@ using System.Diagnostics;
 using Buoy.Balancer.Health;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Relay;
+using Buoy.Features.Floor;
 using Buoy.Shell.Cluster;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Daily;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Daily;
 

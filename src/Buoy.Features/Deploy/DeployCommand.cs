@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Buoy.Features.Daily;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Deploy;
 

@@ -1,5 +1,5 @@
 using Buoy.Control;
-using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Deploy;
 

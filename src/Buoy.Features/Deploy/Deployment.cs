@@ -2,7 +2,8 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Buoy.Cib;
 using Buoy.Features.Daily;
-using static Buoy.Features.Daily.DailyTask;
+using Buoy.Features.Floor;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Deploy;
 

@@ -52,7 +52,7 @@ internal static class DrainCommand
             }
 
             // A balancer that a reload has replaced belongs to no drain, and may keep its clients for days.
-            foreach (var process in Check.OutdatedProcess.Leftovers())
+            foreach (var process in OutdatedProcess.Leftovers())
             {
                 (json ? Console.Error : Console.Out).WriteLine(
                     $"{process.Description}, which blocks an upgrade. To end it: kill {process.Pid}");

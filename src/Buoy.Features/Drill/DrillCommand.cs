@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Buoy.Cib;
+using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
@@ -79,7 +80,7 @@ internal static class DrillCommand
     {
         if (Environment.UserName != "hacluster")
         {
-            Daily.DailyTask.RequireRoot("has the daemons send probes");
+            DailyTask.RequireRoot("has the daemons send probes");
         }
     }
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
 

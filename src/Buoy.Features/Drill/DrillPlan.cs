@@ -4,6 +4,8 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Network.Local;
 using Buoy.Service;
 using Buoy.Service.Placing;
@@ -35,7 +37,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                 + string.Concat(movable.Select(static (ip, i) => $"{(i == 0 ? ':' : ',')} {ip.Resource}")));
         foreach (string node in summary.Nodes.Keys.Except(chosen.Nodes).OrderBy(n => n != facts.Membership.NodeName))
         {
-            var draft = new Daily.CibDraft(overview);
+            var draft = new CibDraft(overview);
             draft.Apply(DrillConstraint.Preferring(chosen.Resource, node, TimeSpan.FromHours(1)));
             var after = draft.Place();
             List<string> IdsOf(string task) => [.. after.Actions[task].Select(static a => a.Id).Distinct()];
@@ -76,7 +78,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
 
     /// <summary>A node's own address in the floating IP's family.</summary>
     public IPAddress? AddressOf(string node) => Facts.Membership.Members.Where(m => m.Name == node)
-        .SelectMany(static m => m.Addresses).SelectMany(Setup.ExistingCluster.Resolve)
+        .SelectMany(static m => m.Addresses).SelectMany(ExistingCluster.Resolve)
         .FirstOrDefault(ip => !IPAddress.IsLoopback(ip)
             && ip.AddressFamily == IPAddress.Parse(Ip.Address).AddressFamily);
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Buoy.Cib;
-using Buoy.Features.Setup;
+using Buoy.Features.Machine;
 using Buoy.Network;
 using Buoy.Service.Guessing;
 

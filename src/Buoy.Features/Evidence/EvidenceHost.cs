@@ -3,7 +3,7 @@ using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
-using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Membership;

@@ -2,10 +2,11 @@ using System.CommandLine;
 using System.Globalization;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Replication;
 using Buoy.Service.Verdicts;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Holds;
 

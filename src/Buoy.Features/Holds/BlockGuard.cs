@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Buoy.Control;
-using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Replication;
 
 namespace Buoy.Features.Holds;

@@ -1,6 +1,6 @@
 using System.Globalization;
+using Buoy.Features.Floor;
 using Buoy.Features.Protection;
-using Buoy.Features.Setup;
 using Buoy.Replication;
 
 namespace Buoy.Features.Holds;

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Agents;
 using Buoy.Balancer.Trials;
-using Buoy.Features.Relay;
+using Buoy.Features.Floor;
 using Buoy.Linux.Processes;
 using Buoy.Metrics.Traffic;
 using Buoy.Replication;

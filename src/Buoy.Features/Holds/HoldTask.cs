@@ -1,8 +1,8 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Daily;
-using Buoy.Features.Relay;
-using static Buoy.Features.Daily.DailyTask;
+using Buoy.Features.Floor;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Holds;
 

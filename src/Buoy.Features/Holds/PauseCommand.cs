@@ -2,13 +2,14 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Features.Sites;
 using Buoy.Features.Traffic;
 using Buoy.Linux.Files;
 using Buoy.Metrics.Traffic;
 using Buoy.Replication;
 using Buoy.Service.Verdicts;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Holds;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Buoy.Control;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Kubernetes;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Kubernetes;
 

@@ -1,7 +1,7 @@
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;

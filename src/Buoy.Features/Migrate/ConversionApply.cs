@@ -2,13 +2,13 @@ using System.Text;
 using System.Xml.Linq;
 using Buoy.Catalog;
 using Buoy.Cib;
-using Buoy.Features.Daily;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell;
 using Buoy.Shell.Terminal;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Migrate;
 

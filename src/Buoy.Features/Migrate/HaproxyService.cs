@@ -1,3 +1,4 @@
+using Buoy.Features.Floor;
 using Buoy.Service;
 
 namespace Buoy.Features.Migrate;

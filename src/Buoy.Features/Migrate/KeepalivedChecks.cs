@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Buoy.Features.Floor;
 using Buoy.Linux.Processes;
 using Buoy.Service;
 

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Migrate;
 

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Linux.Processes;
 using Buoy.Service;
 using Buoy.Service.Guessing;
@@ -169,7 +171,7 @@ internal sealed class KeepalivedResources
         string timing = Timers.Parameters(lead, noData, runsCommands);
         if (noData is not null && !_balances && !tracksHaproxy)
         {
-            timing += Setup.ExternalService.Drain;
+            timing += ExternalService.Drain;
         }
 
         List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry, timing + (i > 0 ? "" : meta)))];

@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Migrate;
 

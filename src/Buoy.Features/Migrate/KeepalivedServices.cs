@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Features.Floor;
 using Buoy.Features.Setup;
 using Buoy.Linux.Processes;
 

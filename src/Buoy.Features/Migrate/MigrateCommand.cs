@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Buoy.Cib;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 using Buoy.Linux.Files;
 using Buoy.Service;
@@ -56,7 +57,7 @@ internal static class MigrateCommand
                 + "conversion, which is in --into or /etc/corosync. Name the files in the same order as then",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "with --apply: only show the difference" };
-        var force = Daily.DailyTask.Force("with --apply: also remove floating IPs, and reset values changed by hand");
+        var force = DailyTask.Force("with --apply: also remove floating IPs, and reset values changed by hand");
         var root = new Command("migrate",
             "Prints corosync.conf, haproxy.cfg and cluster.crm of a cluster that does what a keepalived.conf or "
                 + "kube-vip's manifest says, and names what is not in them. Without a file, it names what of this "
@@ -69,7 +70,7 @@ internal static class MigrateCommand
         {
             if (p.GetValue(apply) || p.GetValue(dryRun))
             {
-                return Daily.DailyTask.Run("migrate", t => Apply(t, p));
+                return DailyTask.Run("migrate", t => Apply(t, p));
             }
 
             return Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [],
@@ -77,14 +78,14 @@ internal static class MigrateCommand
         });
         return root;
 
-        void Apply(Daily.DailyTask task, ParseResult p)
+        void Apply(DailyTask task, ParseResult p)
         {
             if (Read(p.GetValue(files) ?? []) is not [var first, ..] texts || KubeVipManifest.IsOne(first.Text))
             {
                 throw new FormatException("--apply needs each node's keepalived.conf");
             }
 
-            string directory = p.GetValue(into) ?? Path.GetDirectoryName(Setup.NodeFiles.Corosync)!;
+            string directory = p.GetValue(into) ?? Path.GetDirectoryName(NodeFiles.Corosync)!;
             new ConversionApply(task, directory, p.GetValue(dryRun), p.GetValue(force))
                 .Run(texts, p.GetValue(nodes) ?? [], InstalledStack.Haproxy() with
                 {
@@ -218,9 +219,9 @@ internal static class MigrateCommand
         if (into is not null && plan.HaproxyCfg.Length > 0)
         {
             string written = Path.GetFullPath(Path.Combine(into, "haproxy.cfg"));
-            if (written != Setup.NodeFiles.Balancer)
+            if (written != NodeFiles.Balancer)
             {
-                Console.Error.WriteLine($"Copy {written} to {Setup.NodeFiles.Balancer} on each node. If that file has "
+                Console.Error.WriteLine($"Copy {written} to {NodeFiles.Balancer} on each node. If that file has "
                     + "listeners already, add the new ones to it.");
             }
         }

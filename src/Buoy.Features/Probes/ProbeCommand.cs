@@ -4,11 +4,12 @@ using System.Globalization;
 using System.Net;
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Features.Addresses;
 using Buoy.Features.Daily;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Probes;
 

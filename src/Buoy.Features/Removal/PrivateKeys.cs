@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Agents.Balancer;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Tls.Sharing;
 

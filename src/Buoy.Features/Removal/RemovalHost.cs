@@ -2,8 +2,7 @@ using System.Xml.Linq;
 using Buoy.Cluster.Logging;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
-using Buoy.Features.Relay;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 using Buoy.Linux.Processes;
 using Buoy.Membership;
 

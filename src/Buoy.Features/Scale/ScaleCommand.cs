@@ -2,6 +2,7 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Check;
+using Buoy.Features.Machine;
 using Buoy.Features.Setup;
 using Buoy.Linux.Sockets;
 using Buoy.Service;

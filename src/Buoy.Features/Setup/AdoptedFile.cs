@@ -1,5 +1,6 @@
 using Buoy.Balancer.Loading;
 using Buoy.Features.Check;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Setup;
 

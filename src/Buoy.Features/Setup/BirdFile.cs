@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 using Buoy.Network.Announcing;
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Transport;

@@ -1,6 +1,6 @@
 using Buoy.Cluster.Migrations;
 using Buoy.Control;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 
 namespace Buoy.Features.Setup;

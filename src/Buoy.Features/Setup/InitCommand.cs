@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Net;
 using System.Text;
-using Buoy.Features.Invocation;
-using Buoy.Features.Kubernetes;
-using Buoy.Features.Protection;
+using Buoy.Features.Addresses;
+using Buoy.Features.Check;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;

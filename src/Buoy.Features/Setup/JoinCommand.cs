@@ -3,7 +3,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Buoy.Features.Apply.Sharing;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
@@ -117,14 +118,14 @@ internal static class JoinCommand
             return 1;
         }
 
-        return Buoy.Features.Machine.MachineSetup.HasSystemd ? Daily.DailyTask.Run("join", AwaitMembership) : 0;
+        return Buoy.Features.Machine.MachineSetup.HasSystemd ? DailyTask.Run("join", AwaitMembership) : 0;
     }
 
-    private static void AwaitMembership(Daily.DailyTask task)
+    private static void AwaitMembership(DailyTask task)
     {
         task.HasBegun = true;
         const string Pending = "the other nodes; a firewall must let their UDP ports pass";
-        Daily.DailyTask.Await(
+        DailyTask.Await(
             static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null : Pending, TimeoutMs / 1000);
         task.AwaitIdle();
         task.Finish(settles: Status.StatusCommand.Ask().FloatingIps.Count > 0);

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Control;
+using Buoy.Features.Floor;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Agents.Balancer;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Replication;

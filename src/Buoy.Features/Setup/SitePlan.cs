@@ -3,7 +3,7 @@ using System.Text;
 using Buoy.Balancer.Loading;
 using Buoy.Control;
 using Buoy.Features.Apply;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Features.Probes;
 using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;

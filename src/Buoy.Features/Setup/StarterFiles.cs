@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Features.Machine;
 
 namespace Buoy.Features.Setup;
 

@@ -1,6 +1,7 @@
 using Buoy.Cib;
 using Buoy.Cib.Joining;
 using Buoy.Control;
+using Buoy.Features.Machine;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Features.Setup;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Setup;
 

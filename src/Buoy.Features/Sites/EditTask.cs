@@ -4,8 +4,7 @@ using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Apply;
-using Buoy.Features.Apply.Sharing;
-using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Features.Sites.Editing;
 using Buoy.Linux.Files;
 using Buoy.Linux.Sockets;
@@ -13,7 +12,7 @@ using Buoy.Service;
 using Buoy.Service.Placing;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Terminal;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Sites;
 
@@ -174,9 +173,9 @@ internal sealed class EditTask : IDisposable
         }
 
         string real = FilePaths.Real(Path.GetFullPath(path));
-        var mode = expected is null ? Setup.NodeFiles.Secret : File.GetUnixFileMode(real);
+        var mode = expected is null ? NodeFiles.Secret : File.GetUnixFileMode(real);
         var owner = expected is null ? null : FileIdentity.OwnerOf(real);
-        AtomicFile.Write(real, mode: Setup.NodeFiles.Secret, flush: true, fill: file =>
+        AtomicFile.Write(real, mode: NodeFiles.Secret, flush: true, fill: file =>
         {
             if (owner is var (user, group))
             {

@@ -5,7 +5,7 @@ using Buoy.Cib;
 using Buoy.Features.Daily;
 using Buoy.Features.Setup;
 using Buoy.Features.Sites.Editing;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Sites;
 

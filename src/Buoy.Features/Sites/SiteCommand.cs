@@ -2,11 +2,12 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Features.Setup;
 using Buoy.Features.Sites.Editing;
 using Buoy.Linux.Sockets;
 using Buoy.Service;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
 namespace Buoy.Features.Sites;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Service;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Cib;
+using Buoy.Features.Floor;
 using Buoy.Membership.Configuration;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
@@ -211,10 +212,10 @@ internal static class StatusCommand
         {
             if (!Control.ControlPaths.IsPod)
             {
-                _ = CorosyncConfig.Load(Setup.NodeFiles.Corosync);
+                _ = CorosyncConfig.Load(NodeFiles.Corosync);
             }
 
-            bool isRemoved = !File.Exists(Setup.NodeFiles.Key) && File.Exists(Removal.RemovalHost.Marker);
+            bool isRemoved = !File.Exists(NodeFiles.Key) && File.Exists(Removal.RemovalHost.Marker);
             if (!isRemoved)
             {
                 return null;
@@ -225,7 +226,7 @@ internal static class StatusCommand
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            return new(ServiceState.Unknown, $"This machine has no {Setup.NodeFiles.Corosync}.",
+            return new(ServiceState.Unknown, $"This machine has no {NodeFiles.Corosync}.",
                 "To join a cluster, run buoy invite on one of its nodes. To create a new one: buoy init", Label);
         }
         catch (CorosyncConfigException e)

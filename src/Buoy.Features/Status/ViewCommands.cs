@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Xml.Linq;
 using Buoy.Control;
 using Buoy.Features.Apply.Trials;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Scheduler.Explaining;
 using Buoy.Service.Placing;
@@ -29,7 +29,7 @@ internal static class ViewCommands
     {
         var view = new Argument<string[]>("view") { Description = "latest: only the newest one; info: a summary" };
         view.CompletionSources.Add("latest", "info");
-        var json = Daily.DailyTask.Json();
+        var json = DailyTask.Json();
         var root = new Command(
             "history", "Lists failovers and planned moves, with their cause and the time of each step.") { view, json };
         root.SetAction(p => PrintHistory(p.GetValue(view) ?? [], p.GetValue(json)));
@@ -49,7 +49,7 @@ internal static class ViewCommands
 
         if (isJson)
         {
-            return Daily.DailyTask.Run("history", task => Console.WriteLine(System.Text.Json.JsonSerializer.Serialize(
+            return DailyTask.Run("history", task => Console.WriteLine(System.Text.Json.JsonSerializer.Serialize(
                 [.. Shell.Cluster.LocalFacts.Ask(task.Daemon).Failovers.Take(view is ["latest"] ? ^1.. : ..)],
                 Daily.DailyJson.Default.ListFailoverRecord)));
         }
@@ -61,7 +61,7 @@ internal static class ViewCommands
     {
         var resource = new Argument<string>("resource") { Description = "its id, or a URL", HelpName = "resource" };
         resource.CompletionSources.Add(static _ =>
-            Daily.DailyTask.Offer(
+            DailyTask.Offer(
                 static task => task.ReadOverview().Model.Resources.Primitives.Select(static r => r.Id)));
         var node = new Option<string>("--node", "-n") { Description = "explain only this node", HelpName = "NODE" };
         var json = new Option<bool>("--json") { Description = "print the explanation as JSON" };

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
-using Buoy.Features.Relay;
+using Buoy.Features.Floor;
 using Buoy.Features.Traffic.History;
 using Buoy.Features.Traffic.Judging;
 using Buoy.Linux;

@@ -3,8 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Control;
-using Buoy.Features.Daily;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
 using Buoy.Metrics.Traffic;
 
 namespace Buoy.Features.Traffic;

@@ -1,5 +1,6 @@
 using Buoy.Cib;
 using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
 using Buoy.Shell;
 using Buoy.Shell.Top;

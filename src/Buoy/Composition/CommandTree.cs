@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Buoy.Control;
+using Buoy.Features.Addresses;
 using Buoy.Features.Alerts;
 using Buoy.Features.Apply;
 using Buoy.Features.Backups;
@@ -9,8 +10,8 @@ using Buoy.Features.Demo;
 using Buoy.Features.Deploy;
 using Buoy.Features.Draining;
 using Buoy.Features.Drill;
+using Buoy.Features.Floor;
 using Buoy.Features.Holds;
-using Buoy.Features.Invocation;
 using Buoy.Features.Kubernetes;
 using Buoy.Features.Migrate;
 using Buoy.Features.Probes;

@@ -3,7 +3,7 @@ using Buoy.Features.Apply.Trials;
 using Buoy.Features.Demo.Lab;
 using Buoy.Features.Draining;
 using Buoy.Features.Drill;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 using Buoy.Features.Web;
 using Buoy.Features.Witness;

@@ -11,6 +11,7 @@ using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Clocks;
 using Buoy.Features.Draining;
 using Buoy.Features.Evidence;
+using Buoy.Features.Floor;
 using Buoy.Features.Holds;
 using Buoy.Features.Kubernetes;
 using Buoy.Features.Probes;

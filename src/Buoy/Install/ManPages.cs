@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Buoy.Composition;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 
 namespace Buoy.Install;

@@ -2,6 +2,7 @@ using System.Text;
 using Buoy.Features.Apply;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Replication;

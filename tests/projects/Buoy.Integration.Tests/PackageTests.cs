@@ -1,5 +1,5 @@
 using Buoy.Features.Demo.Lab;
-using Buoy.Features.Invocation;
+using Buoy.Features.Floor;
 
 namespace Buoy.Integration.Tests;
 

@@ -2,7 +2,6 @@ using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Check;
-using Buoy.Features.Protection;
 
 namespace Buoy.Integration.Tests;
 

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Loading;
+using Buoy.Features.Floor;
 using Buoy.Features.Setup;
 
 namespace Buoy.Integration.Tests;

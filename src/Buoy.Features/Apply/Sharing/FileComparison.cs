@@ -3,6 +3,7 @@ using Buoy.Agents;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Trees;
+using Buoy.Features.Floor;
 using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Sharing;

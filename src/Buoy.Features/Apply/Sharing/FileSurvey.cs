@@ -1,6 +1,7 @@
 using Buoy.Agents;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Trees;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 

@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Replication;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Buoy.Agents;
+using Buoy.Features.Floor;
 using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Sharing;

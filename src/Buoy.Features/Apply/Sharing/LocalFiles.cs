@@ -1,4 +1,5 @@
 using System.IO.Enumeration;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Apply.Sharing;
 

@@ -1,3 +1,4 @@
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply.Sharing;

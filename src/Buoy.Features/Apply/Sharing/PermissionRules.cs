@@ -1,5 +1,5 @@
 using Buoy.Linux.Files;
-using static Buoy.Features.Apply.Sharing.FilePaths;
+using static Buoy.Features.Floor.FilePaths;
 using static Buoy.Linux.Files.FilePermissions;
 
 namespace Buoy.Features.Apply.Sharing;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Buoy.Control;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Apply.Sharing;
 

@@ -9,6 +9,7 @@ using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Trees;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Replication;

@@ -3,6 +3,7 @@ using Buoy.Agents.Balancer;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Replication;
 

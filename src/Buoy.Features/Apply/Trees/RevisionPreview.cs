@@ -2,6 +2,7 @@ using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 using Buoy.Replication;

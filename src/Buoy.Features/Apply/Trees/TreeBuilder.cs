@@ -1,5 +1,6 @@
 using Buoy.Agents;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Replication;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Buoy.Agents.Balancer;
-using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
 
 namespace Buoy.Features.Apply.Trees;

@@ -1,5 +1,6 @@
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Apply.Trees;
 

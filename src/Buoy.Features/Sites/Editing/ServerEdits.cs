@@ -1,6 +1,6 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
-using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Sites.Editing;
 

@@ -1,4 +1,4 @@
-using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 
 namespace Buoy.Features.Traffic.History;

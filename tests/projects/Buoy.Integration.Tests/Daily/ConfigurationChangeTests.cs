@@ -1,7 +1,7 @@
 using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Features.Daily;
+using Buoy.Features.Addresses;
 using Buoy.Features.Migrate;
 
 namespace Buoy.Integration.Tests;

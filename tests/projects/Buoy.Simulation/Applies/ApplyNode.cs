@@ -2,6 +2,7 @@ using Buoy.Control;
 using Buoy.Features.Apply;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Floor;
 using Buoy.Features.Probes;
 using Buoy.Metrics.Traffic;
 using Buoy.Replication;

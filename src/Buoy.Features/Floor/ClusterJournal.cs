@@ -1,8 +1,9 @@
 using System.Text.Json.Serialization.Metadata;
+using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
 using Buoy.Replication;
 
-namespace Buoy.Features.Apply.Sharing;
+namespace Buoy.Features.Floor;
 
 /// <summary>
 /// The key-value state that the daemons share. Everything except the digests of files is also stored in one file, and

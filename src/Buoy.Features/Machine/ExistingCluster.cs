@@ -1,13 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using Buoy.Cib;
+using Buoy.Features.Floor;
 using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Features.Setup;
+namespace Buoy.Features.Machine;
 
 /// <summary>The cluster that this machine belongs to already, for a repeated <c>init</c> or <c>join</c>.</summary>
 /// <param name="ring">The parsed corosync.conf, or null if there is no valid one.</param>

@@ -1,10 +1,11 @@
 using System.Net;
 using Buoy.Control;
+using Buoy.Features.Machine;
 using Buoy.Features.Migrate;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 
-namespace Buoy.Features.Status;
+namespace Buoy.Features.Evidence;
 
 /// <summary>
 /// Finds the virtual addresses of a keepalived that runs on this node or is enabled at boot. After a migration to Buoy,

@@ -10,7 +10,7 @@ using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
 
-namespace Buoy.Features.Daily;
+namespace Buoy.Features.Floor;
 
 /// <summary>What the everyday commands share: exit codes, waiting, and the status as their last line.</summary>
 internal sealed class DailyTask : IDisposable

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Features.Machine;
+using Buoy.Features.Floor;
 using Buoy.Linux.Processes;
 using Buoy.Service;
 
-namespace Buoy.Features.Setup;
+namespace Buoy.Features.Machine;
 
 /// <summary>
 /// A stateless service that systemd runs on every node, in place of the built-in balancer. The cluster only checks it.

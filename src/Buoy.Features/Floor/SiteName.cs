@@ -2,7 +2,7 @@ using System.Text;
 using Buoy.Control;
 using Buoy.Linux;
 
-namespace Buoy.Features.Setup;
+namespace Buoy.Features.Floor;
 
 /// <summary>The one form in which routes, pauses, probes and counts have a typed host name.</summary>
 internal static class SiteName

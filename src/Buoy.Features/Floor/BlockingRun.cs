@@ -2,7 +2,7 @@ using Buoy.Agents;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 
-namespace Buoy.Features.Apply.Sharing;
+namespace Buoy.Features.Floor;
 
 /// <summary>Runs a program from a worker thread of the daemon, which reaps each of its children itself.</summary>
 public static class BlockingRun

@@ -1,6 +1,6 @@
 using Buoy.Linux.Files;
 
-namespace Buoy.Features.Apply.Sharing;
+namespace Buoy.Features.Floor;
 
 /// <summary>Where absolute paths lead on this node.</summary>
 internal static class FilePaths

@@ -3,7 +3,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Buoy.Shell.Language;
 
-namespace Buoy.Features.Invocation;
+namespace Buoy.Features.Floor;
 
 /// <summary>Runs one of Buoy's own commands, and turns a wrong command line or a failure into a message.</summary>
 internal static class CommandRunner

@@ -3,13 +3,16 @@ using System.CommandLine.Completions;
 using System.Net;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
+using Buoy.Features.Daily;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Features.Scale;
 using Buoy.Features.Setup;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
-namespace Buoy.Features.Daily;
+namespace Buoy.Features.Addresses;
 
 /// <summary><c>buoy address</c>: further floating IPs of a running cluster.</summary>
 internal static class AddressCommand

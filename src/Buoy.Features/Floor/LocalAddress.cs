@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Buoy.Features.Evidence;
+namespace Buoy.Features.Floor;
 
 public static class LocalAddress
 {

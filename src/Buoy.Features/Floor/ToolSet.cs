@@ -6,7 +6,7 @@ using Buoy.Scheduler;
 using Buoy.Shell;
 using Buoy.Shell.Tools;
 
-namespace Buoy.Features.Invocation;
+namespace Buoy.Features.Floor;
 
 /// <summary>crm and the tools of Pacemaker and Corosync, with the services that the shell cannot give them.</summary>
 internal static class ToolSet

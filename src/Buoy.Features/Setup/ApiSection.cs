@@ -1,10 +1,11 @@
 using System.Net;
-using Buoy.Features.Invocation;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
+using Buoy.Features.Kubernetes;
+using Buoy.Features.Machine;
 using Buoy.Linux.Sockets;
 using Buoy.Network.Local;
 
-namespace Buoy.Features.Kubernetes;
+namespace Buoy.Features.Setup;
 
 /// <summary>What <c>buoy init --kubernetes</c> adds to haproxy.cfg and to the floating IP.</summary>
 /// <param name="IsRunning">Whether the cluster already has a balancer, which must load the section.</param>

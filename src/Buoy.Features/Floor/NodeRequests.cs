@@ -1,12 +1,10 @@
 using Buoy.Control;
-using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Daily;
-using Buoy.Features.Setup;
-using Buoy.Features.Status;
+using Buoy.Features.Machine;
 using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Features.Relay;
+namespace Buoy.Features.Floor;
 
 /// <summary>
 /// The requests that a command sends to another node's daemon. They use the same control command as the probes of a

@@ -1,10 +1,9 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Machine;
 using Buoy.Shell;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Features.Setup;
+namespace Buoy.Features.Machine;
 
 /// <summary>Starts this node's cluster daemon, and gives a cluster without resources its first ones.</summary>
 internal static class ClusterStart

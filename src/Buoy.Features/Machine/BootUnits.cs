@@ -1,9 +1,8 @@
 using Buoy.Control;
-using Buoy.Features.Apply.Sharing;
-using Buoy.Features.Machine;
+using Buoy.Features.Floor;
 using Buoy.Linux;
 
-namespace Buoy.Features.Status;
+namespace Buoy.Features.Machine;
 
 /// <summary>
 /// Finds out whether systemd starts a unit at boot. It runs systemctl only if the units' symbolic links suggest a

@@ -2,12 +2,12 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Control;
-using Buoy.Features.Evidence;
-using Buoy.Features.Setup;
+using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
 
-namespace Buoy.Features.Status;
+namespace Buoy.Features.Evidence;
 
 /// <summary>
 /// Checks what this node would find at its next boot, with the same code that reads the files at a start.

@@ -2,9 +2,9 @@ using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Service;
-using static Buoy.Features.Daily.DailyTask;
+using static Buoy.Features.Floor.DailyTask;
 
-namespace Buoy.Features.Daily;
+namespace Buoy.Features.Addresses;
 
 /// <summary>
 /// Edits a CIB in memory to add or remove a floating IP, in a cluster with one active node. It does no I/O.

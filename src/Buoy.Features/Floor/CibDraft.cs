@@ -5,7 +5,7 @@ using Buoy.Service.Placing;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Features.Daily;
+namespace Buoy.Features.Floor;
 
 /// <summary>A change of the CIB that is not committed yet.</summary>
 internal sealed class CibDraft(ClusterOverview present) : ICibSource

@@ -1,10 +1,9 @@
 using System.ComponentModel;
 using Buoy.Control;
-using Buoy.Features.Draining;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 
-namespace Buoy.Features.Check;
+namespace Buoy.Features.Draining;
 
 /// <summary>A process on this machine whose release is too old to run beside this program.</summary>
 /// <param name="Role">What it is, such as "balancer".</param>

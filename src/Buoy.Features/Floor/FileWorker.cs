@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Buoy.Linux;
 using Buoy.Linux.Processes;
 
-namespace Buoy.Features.Apply.Sharing;
+namespace Buoy.Features.Floor;
 
 /// <summary>
 /// The thread on which files are read, hashed, checked and written, one job after the other. The daemon's loop renews

@@ -1,4 +1,4 @@
-namespace Buoy.Features.Migrate;
+namespace Buoy.Features.Floor;
 
 /// <summary>
 /// Builds lines for <c>crm configure</c>, with valid and unique ids, and with the user's text quoted.

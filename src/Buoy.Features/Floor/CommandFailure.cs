@@ -4,7 +4,7 @@ using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Features.Invocation;
+namespace Buoy.Features.Floor;
 
 /// <summary>
 /// Classifies an exception that a command did not catch: either the input or the machine caused it, or it is a bug.

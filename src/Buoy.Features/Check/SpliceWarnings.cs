@@ -2,10 +2,9 @@ using System.Text.Json;
 using Buoy.Balancer.Configuration;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
-using Buoy.Features.Check;
 using Buoy.Shell.Status;
 
-namespace Buoy.Features.Protection;
+namespace Buoy.Features.Check;
 
 /// <summary>Warns of connections that could be protected against the death of their node, but are not.</summary>
 internal static class SpliceWarnings

@@ -3,7 +3,7 @@ using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Replication;
 
-namespace Buoy.Features.Apply.Sharing;
+namespace Buoy.Features.Floor;
 
 /// <summary>Carries the chunks of a <see cref="ReplicaHub"/> through the ring, one at a time.</summary>
 internal sealed class ReplicaHost : IDaemonPart

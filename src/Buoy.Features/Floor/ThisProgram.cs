@@ -1,4 +1,4 @@
-namespace Buoy.Features.Invocation;
+namespace Buoy.Features.Floor;
 
 /// <summary>What all commands know of the program in which they run.</summary>
 internal static class ThisProgram

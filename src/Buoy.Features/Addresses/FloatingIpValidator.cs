@@ -1,11 +1,13 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Features.Machine;
+using Buoy.Features.Setup;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.GuardHost;
 
-namespace Buoy.Features.Setup;
+namespace Buoy.Features.Addresses;
 
 /// <summary>Tries a new floating IP before it is written, with the lookups that its agent uses.</summary>
 internal static class FloatingIpValidator

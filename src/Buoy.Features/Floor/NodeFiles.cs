@@ -4,7 +4,7 @@ using Buoy.Linux.Processes;
 using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 
-namespace Buoy.Features.Setup;
+namespace Buoy.Features.Floor;
 
 /// <summary>The files that all nodes share, and how they are written.</summary>
 internal static class NodeFiles
