@@ -1,13 +1,10 @@
 using System.CommandLine;
-using System.CommandLine.Completions;
 using System.Net;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
-using Buoy.Features.Daily;
 using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 using Buoy.Features.Scale;
-using Buoy.Features.Setup;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using static Buoy.Features.Floor.DailyTask;
@@ -22,11 +19,11 @@ internal static class AddressCommand
         var json = Json();
         var list = Describe("list", "Lists the floating IPs and their nodes.", "address list");
         list.Add(json);
-        list.SetAction(p => Run("address list", task => Print([.. All(task.ReadOverview())],
-            p.GetValue(json) ? DailyJson.Default.ListFloatingIpSummary : null, ["ADDRESS", "RESOURCE", "NODE"],
+        list.SetAction(p => Run("address list", task => Print([.. KnownAddresses.All(task.ReadOverview())],
+            p.GetValue(json) ? CommandJson.Default.ListFloatingIpSummary : null, ["ADDRESS", "RESOURCE", "NODE"],
             static ip => [ip.Address, ip.Resource, string.Join(',', ip.Nodes.DefaultIfEmpty("-"))])));
         var known = new Argument<string>("ip") { Description = "a floating IP or its resource", HelpName = "ip" };
-        known.CompletionSources.Add(Completions);
+        known.CompletionSources.Add(KnownAddresses.Completions);
         return new("address", $"Adds and removes floating IPs. To change one, add the new one first. {ExitCodes}")
         {
             list,
@@ -37,26 +34,6 @@ internal static class AddressCommand
                 Force("also the last or the busiest one, or one with a probe or a bind line"), Remove),
         };
     }
-
-    public static IEnumerable<string> Completions(CompletionContext _) =>
-        Offer(static task => All(task.ReadOverview()).Select(static ip => ip.Address));
-
-    /// <param name="name">An address or a resource, or null for the first floating IP.</param>
-    public static FloatingIpSummary? Find(ClusterOverview o, string? name) => All(o).FirstOrDefault(ip =>
-        name is null || name == ip.Resource
-        || (InitCommand.AddressOf(name) is { } address && address == InitCommand.AddressOf(ip.Address)));
-
-    public static string Unknown(ClusterOverview o, string name) => $"there is no floating IP '{name}'; the cluster "
-        + $"has {string.Join(", ", All(o).Select(static ip => ip.Address).DefaultIfEmpty("none"))}";
-
-    public static void PrintPlace(FloatingIpSummary ip) =>
-        Console.WriteLine($"{ip.Address} is on {string.Join(" and ", ip.Nodes.DefaultIfEmpty("no node"))}");
-
-    /// <summary>Returns all floating IPs, including stopped ones.</summary>
-    private static IEnumerable<FloatingIpSummary> All(ClusterOverview o) =>
-        from ip in o.Model.FloatingIps.Values
-        let nodes = o.Resources.Where(r => r.Name == ip.Id).SelectMany(static r => r.On, static (_, at) => at.Node)
-        select new FloatingIpSummary(ip.Id, ip.Address ?? "", [.. nodes.Where(n => n.Online).Select(n => n.Name)]);
 
     private static Command Change(string word, string text, Argument<string> ip, Option<bool> force,
         Action<DailyTask, string, bool> work)
@@ -85,10 +62,10 @@ internal static class AddressCommand
             throw Refusal(wrong);
         }
 
-        var address = IPAddress.Parse($"{InitCommand.AddressOf(text)}");
+        var address = IPAddress.Parse($"{HostText.AddressOf(text)}");
         var o = task.ReadWhenIdle();
         var (model, sharesSubnet) = new AddressPlan(o.Facts.Cib.Root).ModelFor(address);
-        if (Find(o, text) is null)
+        if (KnownAddresses.Find(o, text) is null)
         {
             var draft = Draft(o, address, text);
             string? nic = sharesSubnet ? model.Resource.Value("nic") : null;
@@ -100,8 +77,9 @@ internal static class AddressCommand
             task.Commit(draft);
         }
 
-        var added = Find(task.ReadOverview(), text) ?? throw Refusal($"somebody else has removed {address} again");
-        PrintPlace(added);
+        var added = KnownAddresses.Find(task.ReadOverview(), text)
+            ?? throw Refusal($"somebody else has removed {address} again");
+        KnownAddresses.PrintPlace(added);
         if (added.Nodes.Count == 0)
         {
             throw Refusal($"buoy explain {added.Resource} says why. To give it up: buoy address remove {address}");
@@ -143,16 +121,16 @@ internal static class AddressCommand
     private static void Remove(DailyTask task, string text, bool force)
     {
         var o = task.ReadWhenIdle();
-        if (Find(o, text) is not { } ip)
+        if (KnownAddresses.Find(o, text) is not { } ip)
         {
-            Console.WriteLine($"nothing to remove: {Unknown(o, text)}");
+            Console.WriteLine($"nothing to remove: {KnownAddresses.Unknown(o, text)}");
             return;
         }
 
         var draft = new CibDraft(o);
         draft.Edit(cib => new AddressPlan(cib).Release(ip.Resource));
         _ = draft.Edits.SetAttribute(ip.Resource, "meta", "target-role", "Stopped");
-        bool IsIt(string address) => InitCommand.AddressOf(address) == InitCommand.AddressOf(ip.Address);
+        bool IsIt(string address) => HostText.AddressOf(address) == HostText.AddressOf(ip.Address);
         List<string> places = [.. Binds(o).Where(b => IsIt($"{b.At.Address}")).Select(static b => b.Place)
             .Union(o.Balancers.SelectMany(static b => b.Balancer.Binds ?? []).Where(b => IsIt(b.Address))
                 .Select(static b => b.Place).Where(_ => o.Files?.Health == Health.Warning))];
@@ -174,7 +152,7 @@ internal static class AddressCommand
     private static string? HarmOfRemoval(
         ClusterOverview o, FloatingIpSummary ip, List<string> binds, List<Control.Probe> probes)
     {
-        if (ip.Nodes.Count > 0 && All(o).Count(static other => other.Nodes.Count > 0) == 1)
+        if (ip.Nodes.Count > 0 && KnownAddresses.All(o).Count(static other => other.Nodes.Count > 0) == 1)
         {
             return $"without {ip.Address} no floating IP is served";
         }
@@ -214,7 +192,7 @@ internal static class AddressCommand
     private static List<(string Place, IPEndPoint At)> Binds(ClusterOverview o) =>
     [
         .. from files in o.Model.Resources.Primitives.Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
-               .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles())
+               .DefaultIfEmpty(InstalledBalancer.Files())
            let config = Path.Exists(files[0]) ? ConfigurationLoader.Load(files, LoadOptions.OfThisNode()).Config : null
            where config is not null
            from bind in config.Binds.Select(static b => (b.Place, At: b.EndPoint ?? b.Quic?.EndPoint))

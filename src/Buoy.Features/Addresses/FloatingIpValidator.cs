@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
-using Buoy.Features.Setup;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.GuardHost;
@@ -18,7 +18,7 @@ internal static class FloatingIpValidator
     /// <param name="nic">Its interface, where that is configured.</param>
     public static string? Problem(string text, bool isRouted, ExistingCluster cluster, string? nic = null)
     {
-        var address = IPAddress.Parse($"{InitCommand.AddressOf(text)}");
+        var address = IPAddress.Parse($"{HostText.AddressOf(text)}");
         string own = $"{address} is a node's own address, which that node would lose at a failover";
         if (cluster.NodeAddresses.Contains(address))
         {

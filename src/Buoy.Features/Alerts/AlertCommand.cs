@@ -3,7 +3,6 @@ using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
-using Buoy.Features.Daily;
 using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
 using static Buoy.Features.Floor.DailyTask;
@@ -62,7 +61,7 @@ internal static class AlertCommand
             var failures = report?.Errors ?? report?.Failures ?? [];
             var rows = Ask(task, AlertRequest.List).ConvertAll(r => new ListedRecipient(
                 r.Id, r.Kind, r.Target, failures.FirstOrDefault(failure => failure.Recipient == $"{r}")?.Error));
-            Print(rows, p.GetValue(json) ? DailyJson.Default.ListListedRecipient : null,
+            Print(rows, p.GetValue(json) ? RecipientJson.Default.ListListedRecipient : null,
                 ["ID", "KIND", "TARGET", "ERROR"], static row => [row.Id, row.Kind, row.Target, row.Error ?? "none"]);
         }));
         return command;

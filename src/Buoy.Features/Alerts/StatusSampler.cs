@@ -2,6 +2,7 @@ using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
+using Buoy.Features.Floor;
 using Buoy.Features.Status;
 using Buoy.Service.Verdicts;
 
@@ -15,7 +16,7 @@ internal static class StatusSampler
     {
         try
         {
-            var (facts, summary) = StatusCommand.AskWithFacts(call);
+            var (facts, summary) = StatusQuery.AskWithFacts(call);
             return Of(facts, summary, DateTimeOffset.Now.Offset);
         }
         catch (CibException)

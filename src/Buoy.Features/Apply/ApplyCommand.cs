@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Status;
+using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using Microsoft.Win32.SafeHandles;
@@ -96,11 +96,11 @@ internal static class ApplyCommand
         }
 
         var clock = Stopwatch.StartNew();
-        var status = StatusCommand.Ask();
+        var status = StatusQuery.Ask();
         while (!IsSettled(status) && clock.Elapsed.TotalSeconds < patienceSeconds)
         {
             Thread.Sleep(PollMs);
-            status = StatusCommand.Ask();
+            status = StatusQuery.Ask();
         }
 
         if (apply.HasUncheckedBackend && status.State == ServiceState.Ok)
@@ -109,7 +109,7 @@ internal static class ApplyCommand
             return;
         }
 
-        Console.WriteLine(StatusCommand.Lines(status).First());
+        Console.WriteLine(status.FirstLine());
     }
 
     /// <summary>It reads the descriptor, because .NET's own line editor changes the terminal's mode.</summary>

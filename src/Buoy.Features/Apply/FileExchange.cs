@@ -105,11 +105,11 @@ internal sealed class FileExchange
         {
             if (_open.TryGetValue(frame.Stamp, out var asked) && asked.Missing.Remove(node))
             {
-                asked.Responses.AddRange(SharingJson.Read(frame, FileJson.Default.ListFileResponse) ?? []);
+                asked.Responses.AddRange(FrameJson.Read(frame, FileJson.Default.ListFileResponse) ?? []);
                 _ = asked.Missing.Count == 0 && End(frame.Stamp, "");
             }
         }
-        else if (SharingJson.Read(frame, FileJson.Default.FileRequest) is { } request)
+        else if (FrameJson.Read(frame, FileJson.Default.FileRequest) is { } request)
         {
             if (frame.Key == Fetch)
             {

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Buoy.Control;
-using Buoy.Features.Daily;
 using Buoy.Features.Floor;
 
 namespace Buoy.Features.Apply;
@@ -36,7 +35,8 @@ internal static class RevisionsCommand
         var reports = task.Daemon.Membership().Sharing?.Revisions ?? [];
         if (isJson)
         {
-            DailyTask.Print([.. reports.SelectMany(Listed)], DailyJson.Default.ListListedRevision, [], static _ => []);
+            DailyTask.Print(
+                [.. reports.SelectMany(Listed)], RevisionJson.Default.ListListedRevision, [], static _ => []);
             return;
         }
 

@@ -1,3 +1,4 @@
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 
@@ -32,16 +33,6 @@ internal sealed class BackupFiles
 
     /// <summary>Maps each other path that was left out to the reason.</summary>
     public SortedDictionary<string, string> LeftOut { get; } = new(StringComparer.Ordinal);
-
-    public static string[] Matching(string directory, string pattern)
-    {
-        if (!Directory.Exists(directory))
-        {
-            return [];
-        }
-
-        return Directory.GetFileSystemEntries(directory, pattern);
-    }
 
     /// <summary>
     /// Returns true for a file or directory that survives a reboot. Buoy's own executable does not count, because the
@@ -98,7 +89,7 @@ internal sealed class BackupFiles
         {
             if (IsLasting(paths[i]) && walked.Add(LinkPath.Resolve(paths[i])))
             {
-                paths.AddRange(Matching(paths[i], "*"));
+                paths.AddRange(FilePaths.Matching(paths[i], "*"));
             }
         }
 

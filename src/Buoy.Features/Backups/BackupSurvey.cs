@@ -31,10 +31,11 @@ internal sealed class BackupSurvey
     {
         _whole =
         [
-            "/etc/haproxy", "/etc/corosync", NodeFiles.BalancerVariables, .. Matching("/etc/default", "buoy*"),
-            .. Matching("/etc/systemd/system", "buoy*.d"), "/etc/systemd/system/haproxy.service.d",
+            "/etc/haproxy", "/etc/corosync", NodeFiles.BalancerVariables,
+            .. FilePaths.Matching("/etc/default", "buoy*"),
+            .. FilePaths.Matching("/etc/systemd/system", "buoy*.d"), "/etc/systemd/system/haproxy.service.d",
             $"{state}/cib", $"{state}/acme", $"{state}/{AlertStore.FileName}", $"{state}/{StateMigrations.FileName}",
-            .. Matching("/var/lib/corosync", "ringid_*"),
+            .. FilePaths.Matching("/var/lib/corosync", "ringid_*"),
         ];
         Files.AddWhole(_whole);
         List<string> ofCib = [.. NamedPaths.OfCib(cib).Distinct().Where(IsLasting)];
@@ -144,7 +145,8 @@ internal sealed class BackupSurvey
     /// <returns>The paths in certbot's settings, such as hooks and credentials.</returns>
     private List<string> AddCertbot()
     {
-        var issued = Matching($"{Certbot}/archive", "*").SelectMany(static lineage => Matching(lineage, "cert*.pem"))
+        var issued = FilePaths.Matching($"{Certbot}/archive", "*")
+            .SelectMany(static lineage => FilePaths.Matching(lineage, "cert*.pem"))
             .Where(FileIdentity.IsRegular).Select(File.ReadAllBytes).Where(static pem => pem.Length > 0).ToList();
         bool IsFromCertbot(BackupItem item) =>
             LinkPath.IsWithin(item.Path, Certbot) || issued.Exists(pem => item.Content.AsSpan().IndexOf(pem) >= 0);
@@ -155,7 +157,7 @@ internal sealed class BackupSurvey
 
         _whole.Add(Certbot);
         Files.AddWhole([Certbot]);
-        var settings = Matching($"{Certbot}/renewal", "*.conf").SelectMany(File.ReadLines);
+        var settings = FilePaths.Matching($"{Certbot}/renewal", "*.conf").SelectMany(File.ReadLines);
         List<string> named = [.. NamedPaths.InLines(settings)];
         Files.Add(named, MaxNamedFile);
         return named;

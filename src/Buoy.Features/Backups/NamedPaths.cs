@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Balancer.Loading;
 using Buoy.Cib;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
 using Buoy.Features.Setup;
 using Buoy.Linux.Files;
@@ -22,7 +23,7 @@ internal static partial class NamedPaths
     /// <summary>Returns the <c>-f</c> arguments of each balancer, including an HAProxy that systemd runs.</summary>
     public static IEnumerable<List<string>> Balancers(XElement cib) => new CibResources(cib).Primitives
         .Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
-        .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
+        .DefaultIfEmpty(InstalledBalancer.Files());
 
     /// <returns>
     /// The files that the loader read, the paths of Lua modules and those among the configuration's arguments, and
@@ -35,7 +36,7 @@ internal static partial class NamedPaths
         var options = Balancer.Loading.LoadOptions.OfThisNode() with { OnLine = Note, OnLuaModule = NoteModule };
         var loaded = ReferencedFiles.Record(read, null, () => ConfigurationLoader.Load(files, options));
         paths.AddRange(from root in roots.Distinct() from program in programs select Path.Join(root, program));
-        paths.AddRange(InLines(files.SelectMany(static f => BackupFiles.Matching(f, "*.cfg").Prepend(f))
+        paths.AddRange(InLines(files.SelectMany(static f => FilePaths.Matching(f, "*.cfg").Prepend(f))
             .Where(FileIdentity.IsRegular).SelectMany(ConditionalLines)));
         return (read, [.. paths.Distinct()], loaded.Config is not null);
 

@@ -37,7 +37,7 @@ internal static class NodeDescription
 
     /// <summary>Returns the files that the newest process of each built-in balancer has loaded on this node.</summary>
     public static IEnumerable<(string Resource, FileList Files)> LoadedLists() =>
-        from path in BackupFiles.Matching(ControlPaths.RunDirectory, "balancer-*.loaded")
+        from path in FilePaths.Matching(ControlPaths.RunDirectory, "balancer-*.loaded")
         let files = FileList.Read(path)
         where files is not null
         select (Agents.BalancerContext.NameOf(Path.GetFileNameWithoutExtension(path)["balancer-".Length..]), files);

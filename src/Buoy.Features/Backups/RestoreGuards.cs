@@ -29,7 +29,7 @@ internal sealed class RestoreGuards(Backup backup, string path, ControlConnectio
         }
 
         var listed = backup.ReadCorosyncConfig().Nodes.Select(static n => n.Addresses[0]).ToList();
-        if (listed.Count > 0 && listed.SelectMany(ExistingCluster.Resolve).All(LocalAddress.IsMissing))
+        if (listed.Count > 0 && listed.SelectMany(HostText.Resolve).All(LocalAddress.IsMissing))
         {
             return $"this machine has none of the nodes' addresses, which are {string.Join(", ", listed)}";
         }

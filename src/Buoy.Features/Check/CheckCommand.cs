@@ -53,7 +53,7 @@ internal static class CheckCommand
             {
                 report.Passed = status == 0;
                 report.Messages.AddRange($"{messages}".Split('\n', StringSplitOptions.RemoveEmptyEntries));
-                io.Output.WriteLine(JsonSerializer.Serialize(report, Daily.DailyJson.Default.CheckReport));
+                io.Output.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.CheckReport));
             }
 
             return status;

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Floor;
-using Buoy.Features.Machine;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Host;
 using Buoy.Shell.Cluster;
@@ -163,7 +162,7 @@ internal static class RingUpgrade
 
     /// <summary>The interface of a link-local address is left out, as in <see cref="RingTap"/>.</summary>
     private static HashSet<IPAddress> Resolve(IEnumerable<string> hosts) =>
-        [.. hosts.SelectMany(ExistingCluster.Resolve).Select(static a => new IPAddress(a.GetAddressBytes()))];
+        [.. hosts.SelectMany(HostText.Resolve).Select(static a => new IPAddress(a.GetAddressBytes()))];
 
     /// <summary>Returns null if no daemon responds.</summary>
     public static MembershipReport? AskDaemon()

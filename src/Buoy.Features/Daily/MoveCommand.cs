@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Buoy.Features.Addresses;
 using Buoy.Features.Drill;
 using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
@@ -21,7 +20,7 @@ internal static class MoveCommand
         {
             Description = "the floating IP or its resource (default: the first)", HelpName = "IP",
         };
-        address.CompletionSources.Add(AddressCommand.Completions);
+        address.CompletionSources.Add(KnownAddresses.Completions);
         var force = Force("also to a node that could not serve");
         var command = Describe("move", "Moves the floating IP to another node, and leaves no constraint. Open "
             + $"connections drain where they are. {ExitCodes}", "move lb2");
@@ -36,7 +35,7 @@ internal static class MoveCommand
     private static void Move(DailyTask task, string? target, string? address, bool force)
     {
         var o = task.ReadWhenIdle();
-        var ip = AddressCommand.Find(o, address) ?? throw Refusal(AddressCommand.Unknown(o, address ?? ""));
+        var ip = KnownAddresses.Find(o, address) ?? throw Refusal(KnownAddresses.Unknown(o, address ?? ""));
         if (o.Model.FloatingIps[ip.Resource].IsCloned || ip.Nodes.Count != 1)
         {
             string why = ip.Nodes.Count == 0
@@ -59,8 +58,8 @@ internal static class MoveCommand
         }
 
         task.AwaitIdle();
-        ip = AddressCommand.Find(task.ReadOverview(), ip.Resource) ?? ip;
-        AddressCommand.PrintPlace(ip);
+        ip = KnownAddresses.Find(task.ReadOverview(), ip.Resource) ?? ip;
+        KnownAddresses.PrintPlace(ip);
         if (!ip.Nodes.Contains(target))
         {
             throw Refusal($"it has not stayed on {target}: buoy explain {ip.Resource}");

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Buoy.Control;
-using Buoy.Features.Addresses;
 using Buoy.Features.Floor;
 using Buoy.Features.Removal;
 using Buoy.Service;
@@ -166,7 +165,7 @@ internal static class NodeCommand
         moving.ForEach(task.AwaitHandover);
         var moved = ServiceSummary.Of(task.ReadOverview(), []).FloatingIps
             .IntersectBy(moving.Select(static ip => ip.Resource), static ip => ip.Resource).ToList();
-        moved.ForEach(AddressCommand.PrintPlace);
+        moved.ForEach(KnownAddresses.PrintPlace);
         if (moved.Find(ip => ip.Nodes.Contains(node.Name) || (ip.Nodes.Count == 0 && !force)) is { } stuck)
         {
             throw Refusal($"no other node has taken {stuck.Address}: buoy explain {stuck.Resource}");

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Buoy.Control;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 
@@ -43,7 +44,7 @@ internal sealed record OutdatedProcess(int Pid, string Role, string Release)
 
     /// <param name="argument">One that the process must have, since its id may have been reused.</param>
     private static IEnumerable<int> Listed(string pattern, string argument) =>
-        from file in Backups.BackupFiles.Matching(ControlPaths.RunDirectory, pattern)
+        from file in FilePaths.Matching(ControlPaths.RunDirectory, pattern)
         from line in LinesOf(file)
         let pid = int.TryParse(line, out int number) ? number : 0
         where ProcessArguments.Of(pid).Contains(argument)

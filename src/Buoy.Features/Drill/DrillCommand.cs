@@ -59,7 +59,7 @@ internal static class DrillCommand
                 p.GetValue(skipped) ?? [], p.GetValue(timeout), p.GetValue(stay));
             if (p.GetValue(json))
             {
-                output.WriteLine(JsonSerializer.Serialize(report, Daily.DailyJson.Default.DrillReport));
+                output.WriteLine(JsonSerializer.Serialize(report, DrillJson.Default.DrillReport));
             }
 
             if (report.Passed)

@@ -78,7 +78,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
 
     /// <summary>A node's own address in the floating IP's family.</summary>
     public IPAddress? AddressOf(string node) => Facts.Membership.Members.Where(m => m.Name == node)
-        .SelectMany(static m => m.Addresses).SelectMany(ExistingCluster.Resolve)
+        .SelectMany(static m => m.Addresses).SelectMany(HostText.Resolve)
         .FirstOrDefault(ip => !IPAddress.IsLoopback(ip)
             && ip.AddressFamily == IPAddress.Parse(Ip.Address).AddressFamily);
 
@@ -92,7 +92,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var map = PortMap.Parse(resources.First(r => r.Id == Ip.Resource).Value(PortMap.Parameter))
             .ToDictionary(static m => (int)m.ListenerPort, static m => (int)m.Port);
         var sets = resources.Where(static r => r.IsBalancer).Select(ServiceModel.FilesOf)
-            .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
+            .DefaultIfEmpty(InstalledBalancer.Files());
         if (!resources.Any(static r => r.IsBalancer || r.IsBalancerService))
         {
             var found = ServicePorts.Find(resources, own);

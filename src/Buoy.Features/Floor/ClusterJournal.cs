@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization.Metadata;
-using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
 using Buoy.Replication;
 
@@ -107,7 +106,7 @@ internal sealed class ClusterJournal
 
     public IEnumerable<Frame> All(params ReadOnlySpan<string> key) => _journal.Below(Journal.KeyOf(key));
 
-    /// <inheritdoc cref="SharingJson.Read"/>
+    /// <inheritdoc cref="FrameJson.Read"/>
     public T? Read<T>(JsonTypeInfo<T> type, params ReadOnlySpan<string> key)
         where T : class => Find(key) is { } entry ? Parse(entry, type) : null;
 
@@ -164,7 +163,7 @@ internal sealed class ClusterJournal
     {
         if (!_parsed.TryGetValue(entry.Key, out var known) || known.Stamp != entry.Stamp)
         {
-            known = (entry.Stamp, SharingJson.Read(entry, type));
+            known = (entry.Stamp, FrameJson.Read(entry, type));
             _parsed[entry.Key] = known;
         }
 

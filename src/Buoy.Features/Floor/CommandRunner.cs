@@ -64,7 +64,7 @@ internal static class CommandRunner
     private static int Invoke(ParseResult parsed, string[] args, TextWriter output, TextWriter error, int usageStatus)
     {
         bool isHelp = parsed.Action != parsed.CommandResult.Command.Action;
-        if (!isHelp && Kubernetes.Pod.RefusalOf(args[0]) is { } refusal)
+        if (!isHelp && ManifestPod.RefusalOf(args[0]) is { } refusal)
         {
             error.WriteLine($"buoy {args[0]}: {refusal}");
             return 1;

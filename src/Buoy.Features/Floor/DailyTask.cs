@@ -4,7 +4,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Status;
 using Buoy.Linux.Processes;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
@@ -80,7 +79,7 @@ internal sealed class DailyTask : IDisposable
             Console.Error.WriteLine($"buoy {word}: {(e is CibException c ? ControlConnection.Explain(c) : e.Message)}");
             if (task.HasBegun)
             {
-                Console.WriteLine(StatusCommand.Lines(StatusCommand.Ask()).First());
+                Console.WriteLine(StatusQuery.Ask().FirstLine());
                 return Unfinished;
             }
 
@@ -223,14 +222,14 @@ internal sealed class DailyTask : IDisposable
     public void Finish(bool settles, bool mustServe = false)
     {
         bool HasNothingNew(ServiceSummary s) => s.Problems.All(p => _earlierProblems?.Contains(p.Text) == true);
-        var summary = StatusCommand.AskUntil(
+        var summary = StatusQuery.AskUntil(
             settles ? SettleSeconds : 0, s => s.State != ServiceState.Unknown && HasNothingNew(s));
         if (mustServe && summary.State == ServiceState.Critical && !HasNothingNew(summary))
         {
             throw Refusal("there is a new problem; buoy status says what to do");
         }
 
-        Console.WriteLine(StatusCommand.Lines(summary).First());
+        Console.WriteLine(summary.FirstLine());
     }
 
     public void Dispose() => Daemon.Dispose();

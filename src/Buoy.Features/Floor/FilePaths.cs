@@ -54,4 +54,14 @@ internal static class FilePaths
             return real;
         }
     }
+
+    public static string[] Matching(string directory, string pattern)
+    {
+        if (!Directory.Exists(directory))
+        {
+            return [];
+        }
+
+        return Directory.GetFileSystemEntries(directory, pattern);
+    }
 }

@@ -16,6 +16,9 @@ internal static class NodeFiles
     /// <summary>The file in the state directory that has the ring's next key.</summary>
     public const string NextKey = "authkey.next";
 
+    /// <summary>Says why a removed node has no key. It holds that key until the node has deleted its keys.</summary>
+    public const string RemovedKey = Key + ".removed";
+
     public const UnixFileMode Secret = UnixFileMode.UserRead,
         Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead,
         Public = Private | UnixFileMode.OtherRead;

@@ -1,4 +1,3 @@
-using Buoy.Features.Setup;
 using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
@@ -8,24 +7,19 @@ using Buoy.Shell.Tools;
 
 namespace Buoy.Features.Floor;
 
-/// <summary>crm and the tools of Pacemaker and Corosync, with the services that the shell cannot give them.</summary>
+/// <summary>Runs crm and the tools of Pacemaker and Corosync, with services that the shell cannot give them.</summary>
 internal static class ToolSet
 {
-    public static IReadOnlyDictionary<string, ToolMain> All() => ToolTable.Create(new ShellServices
+    /// <summary>
+    /// Runs a tool as a step of a command, and returns its exit status. A step cannot set up a node or a witness.
+    /// </summary>
+    public static int Run(string name, params string[] arguments)
     {
-        Simulate = Simulate, EnrolAtWitness = Witness.WitnessEnrolment.Ask, CheckCorosyncConf = CheckCorosyncConf,
-        SetUp = SetUp, ReserveLease = Witness.LeaseEnrolment.Reserve,
-    });
+        var tools = ToolTable.Create(new ShellServices { Simulate = Simulate, CheckCorosyncConf = CheckCorosyncConf });
+        return tools[name](arguments, Console.In, Console.Out, Console.Error);
+    }
 
-    /// <summary>Runs a tool as a step of a command, and returns its exit status.</summary>
-    public static int Run(string name, params string[] arguments) =>
-        All()[name](arguments, Console.In, Console.Out, Console.Error);
-
-    /// <summary>Serves <c>crm cluster init</c> and <c>crm cluster join</c>.</summary>
-    private static int SetUp(string word, string[] arguments) =>
-        CommandRunner.Run(word == "init" ? InitCommand.Create() : JoinCommand.Create(), arguments);
-
-    private static string? CheckCorosyncConf(string text, string path)
+    public static string? CheckCorosyncConf(string text, string path)
     {
         try
         {
@@ -40,7 +34,7 @@ internal static class ToolSet
 
     /// <summary>crm_simulate: files from disk, the live CIB (-L) from the daemon, or from what CIB_file or CIB_shadow
     /// names instead.</summary>
-    private static int Simulate(string[] args, TextReader input, TextWriter output, TextWriter error)
+    public static int Simulate(string[] args, TextReader input, TextWriter output, TextWriter error)
     {
         CollectLate();
         return CrmSimulate.Run(args, DateTimeOffset.Now, PosixRegex.Match, OpenCib, File.WriteAllText, output.Write);

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using Buoy.Control;
-using Buoy.Features.Daily;
 using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Replication;
@@ -165,7 +164,7 @@ internal static class BlockCommand
     {
         var blocks = Stored(task).OrderBy(static block => block.Key)
             .Select(static block => new BlockedNetwork($"{block.Key}", block.Value));
-        Print([.. blocks], asJson ? DailyJson.Default.ListBlockedNetwork : null, ["CLIENT", "UNTIL"],
+        Print([.. blocks], asJson ? CommandJson.Default.ListBlockedNetwork : null, ["CLIENT", "UNTIL"],
             static (BlockedNetwork block) => [block.Network, $"{block.Until:yyyy-MM-dd HH:mm:ss}"]);
     }
 }

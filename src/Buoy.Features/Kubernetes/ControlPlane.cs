@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Features.Floor;
 
 namespace Buoy.Features.Kubernetes;
 
@@ -13,9 +14,6 @@ namespace Buoy.Features.Kubernetes;
 /// </summary>
 internal sealed class ControlPlane
 {
-    /// <summary>The first line of the files, by which a later start knows that it may replace them.</summary>
-    public const string Notice = "# buoy kubernetes run writes this file at each start. Change the manifest instead.\n";
-
     private const int MaxInterface = 15, MaxNodes = 32;
 
     private readonly List<(IPAddress Address, int? Length)> _addresses;
@@ -59,14 +57,14 @@ internal sealed class ControlPlane
 
     public IEnumerable<IPAddress> NodeAddresses => _nodes.Select(static n => n.Address);
 
-    public string CorosyncConf => Notice
+    public string CorosyncConf => ManifestPod.Notice
         + "totem {\n  version: 2\n  cluster_name: kubernetes\n  crypto_cipher: aes256\n  crypto_hash: sha256\n}\n"
         + "nodelist {\n" + string.Concat(_nodes.Select(static n =>
             $"  node {{\n    ring0_addr: {n.Address}\n    name: {n.Name}\n    nodeid: {IdOf(n.Name)}\n  }}\n")) + "}\n"
         + $"quorum {{\n  provider: corosync_votequorum\n  two_node: {(_nodes.Count == 2 ? 1 : 0)}\n}}\n"
         + "logging {\n  to_stderr: yes\n  to_syslog: no\n  timestamp: on\n}\n";
 
-    public string HaproxyCfg => Notice + """
+    public string HaproxyCfg => ManifestPod.Notice + """
         global
           stats socket /run/haproxy/admin.sock mode 660 level admin
           user haproxy

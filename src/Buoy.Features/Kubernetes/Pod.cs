@@ -29,26 +29,6 @@ internal static class Pod
     /// </summary>
     public static bool GetsFilesAtStart => s_hasWrittenFiles || ControlPaths.IsPod;
 
-    /// <summary>
-    /// Whether this is a pod whose files were generated from the manifest. The image can also run with an operator's
-    /// own files.
-    /// </summary>
-    private static bool IsThisContainer => ControlPaths.IsPod && File.Exists(NodeFiles.Corosync)
-        && File.ReadAllText(NodeFiles.Corosync).StartsWith(ControlPlane.Notice, StringComparison.Ordinal);
-
-    /// <summary>
-    /// Returns what to do instead of a command that sets up a machine, or null if the command can run here.
-    /// </summary>
-    public static string? RefusalOf(string command) => command switch
-    {
-        "init" or "invite" or "join" when IsThisContainer =>
-            "a pod's nodes come from its manifest. Make one with all nodes: buoy kubernetes manifest",
-        "install" or "uninstall" when IsThisContainer =>
-            "a pod's program comes from its image. Change or remove the pod's manifest",
-        "demo" when IsThisContainer => "the image lacks the demo's tools. Run it on a machine, outside the pod",
-        _ => null,
-    };
-
     /// <summary>Returns the daemon's exit status.</summary>
     /// <param name="startDaemon">Runs the daemon, which calls the action once it accepts commands.</param>
     public static int Run(
@@ -62,7 +42,7 @@ internal static class Pod
         (string Path, string Text)[] files =
             [(NodeFiles.Corosync, plane.CorosyncConf), (NodeFiles.Balancer, plane.HaproxyCfg)];
         if (files.Select(static f => f.Path).FirstOrDefault(static path => File.Exists(path)
-            && !File.ReadAllText(path).StartsWith(ControlPlane.Notice, StringComparison.Ordinal)) is { } users)
+            && !File.ReadAllText(path).StartsWith(ManifestPod.Notice, StringComparison.Ordinal)) is { } users)
         {
             throw new IOException($"{users} exists and would be replaced; with files of your own, run 'buoy cluster'");
         }

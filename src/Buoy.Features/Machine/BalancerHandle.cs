@@ -108,7 +108,7 @@ internal static class BalancerHandle
 
     private static int Activate()
     {
-        if (!ClusterRuns(Migrate.InstalledStack.BalancerFiles()) || Systemctl("is-active").Status == 0)
+        if (!ClusterRuns(InstalledBalancer.Files()) || Systemctl("is-active").Status == 0)
         {
             return 0;
         }

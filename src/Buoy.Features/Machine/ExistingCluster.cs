@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Buoy.Cib;
 using Buoy.Features.Floor;
 using Buoy.Linux.Sockets;
@@ -50,7 +49,8 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
 
     public int FloatingIpCount => _resources.Sum(static r => r.Addresses.Count());
 
-    public bool IsScaledOut => facts is not null && Scale.ScalePlan.HasHomes(facts.Cib.Root);
+    /// <summary>Null if the daemon does not run.</summary>
+    public CibDocument? Cib => facts?.Cib;
 
     /// <summary>Whether this node knows all resources, so that no other node can have further ones.</summary>
     public bool IsComplete
@@ -67,7 +67,7 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     }
 
     public IEnumerable<IPAddress> NodeAddresses => (ring?.Nodes ?? []).SelectMany(static n => n.Addresses)
-        .Union((facts?.Membership.Members ?? []).SelectMany(static m => m.Addresses)).SelectMany(Resolve);
+        .Union((facts?.Membership.Members ?? []).SelectMany(static m => m.Addresses)).SelectMany(HostText.Resolve);
 
     /// <summary>Whether the daemon runs but reaches no other node.</summary>
     public bool IsAlone => facts is not null && OtherMembers.Count == 0;
@@ -88,7 +88,8 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
         }
 
         if (address is not null && ring.Nodes.Count > 0
-            && !ring.Nodes.SelectMany(static n => n.Addresses).SelectMany(Resolve).Intersect(Resolve(address)).Any())
+            && !ring.Nodes.SelectMany(static n => n.Addresses).SelectMany(HostText.Resolve)
+                .Intersect(HostText.Resolve(address)).Any())
         {
             return $"--node-address is {address}, but no node in {NodeFiles.Corosync} has that address";
         }
@@ -142,7 +143,7 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
             return "--site needs the built-in balancer, but the cluster has resources without it";
         }
 
-        var files = balancer is null ? Migrate.InstalledStack.BalancerFiles() : ServiceModel.FilesOf(balancer);
+        var files = balancer is null ? InstalledBalancer.Files() : ServiceModel.FilesOf(balancer);
         if (files is not [NodeFiles.Balancer])
         {
             return $"--site writes {NodeFiles.Balancer}, but the balancer reads {string.Join(" and ", files)}";
@@ -206,31 +207,18 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     /// <summary>Whether this machine and the host are two nodes of the cluster.</summary>
     public bool HasPeer(string host)
     {
-        var own = UdpInterfaces.List().SelectMany(static i => Resolve($"{i.Address}")).ToList();
-        var nodes = (ring?.Nodes ?? []).Select(static n => (Name: n.Label, Ips: n.Addresses.SelectMany(Resolve)))
+        var own = UdpInterfaces.List().SelectMany(static i => HostText.Resolve($"{i.Address}")).ToList();
+        var nodes = (ring?.Nodes ?? [])
+            .Select(static n => (Name: n.Label, Ips: n.Addresses.SelectMany(HostText.Resolve)))
             .Concat((facts?.Membership.Members ?? [])
-                .Select(static m => (m.Name, Ips: m.Addresses.SelectMany(Resolve))))
+                .Select(static m => (m.Name, Ips: m.Addresses.SelectMany(HostText.Resolve))))
             .ToLookup(n => n.Ips.Intersect(own).Any());
-        return nodes[true].Any() && nodes[false].Any(n => n.Name == host || n.Ips.Intersect(Resolve(host)).Any());
+        return nodes[true].Any()
+            && nodes[false].Any(n => n.Name == host || n.Ips.Intersect(HostText.Resolve(host)).Any());
     }
 
     private CibPrimitive? ResourceOf(string floating) => _resources.FirstOrDefault(r =>
         r.Addresses.Any(a => UdpAddress.Parse(a) == UdpAddress.Parse(floating.Split('/')[0])));
-
-    /// <summary>
-    /// Resolves a node's address, which in corosync.conf may be a host name. Returns no address for an unknown host.
-    /// </summary>
-    public static IEnumerable<IPAddress> Resolve(string? host)
-    {
-        try
-        {
-            return string.IsNullOrEmpty(host) ? [] : Dns.GetHostAddresses(host);
-        }
-        catch (Exception e) when (e is SocketException or ArgumentException)
-        {
-            return [];
-        }
-    }
 
     private static CorosyncConfig? ReadRing()
     {

@@ -3,7 +3,6 @@ using System.Xml.Linq;
 using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Features.Floor;
-using Buoy.Features.Machine;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
 using Buoy.Shell;
@@ -87,7 +86,7 @@ internal sealed class ConversionApply(DailyTask task, string directory, bool isD
         if (nodes.Length <= 0)
         {
             nodes = [.. o.Facts.Membership.Members.OrderBy(static m => m.NodeId)
-                .Select(static m => $"{m.Name}={m.Addresses.SelectMany(ExistingCluster.Resolve).FirstOrDefault()}")];
+                .Select(static m => $"{m.Name}={m.Addresses.SelectMany(HostText.Resolve).FirstOrDefault()}")];
         }
 
         var converted = new CibResources(ConversionValidator.Read(MigrateCommand.Plan(files, nodes, options)).Root);

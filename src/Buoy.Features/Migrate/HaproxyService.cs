@@ -1,4 +1,4 @@
-using Buoy.Features.Floor;
+using Buoy.Features.Machine;
 using Buoy.Service;
 
 namespace Buoy.Features.Migrate;
@@ -29,15 +29,5 @@ internal readonly record struct HaproxyService(bool HasListener, string? Config 
     /// <summary>The kinds that the user has given to checks.</summary>
     public Dictionary<string, CheckKind>? Kinds { get; init; }
 
-    /// <summary>
-    /// Returns the parameters with which ocf:heartbeat:haproxy runs the same files. It has no master process, so -S is
-    /// left out.
-    /// </summary>
-    public string CrmParameters()
-    {
-        string[] words = (ExtraOptions ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        string extra = string.Join(' ', words.Where((word, i) => word != "-S" && (i == 0 || words[i - 1] != "-S")));
-        string pairs = CrmText.Pair("conffile", Config) + CrmText.Pair("extraconf", extra);
-        return pairs.Length == 0 ? "" : $" params{pairs}";
-    }
+    public string CrmParameters() => InstalledBalancer.CrmParameters(Config, ExtraOptions);
 }

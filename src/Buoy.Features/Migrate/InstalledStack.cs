@@ -35,7 +35,7 @@ internal static partial class InstalledStack
     /// </param>
     public static int Check(bool keepsHaproxy)
     {
-        var balancerFiles = BalancerFiles();
+        var balancerFiles = InstalledBalancer.Files();
         (string File, Func<IEnumerable<string>> Problems)[] parts =
         [
             (balancerFiles[0], () => BalancerProblems(balancerFiles)), (NodeFiles.Corosync, RingProblems),
@@ -106,8 +106,8 @@ internal static partial class InstalledStack
     }
 
     public static HaproxyService Haproxy() => new(
-        Lines(BalancerFiles()).Any(static l => l.TrimStart().StartsWith("bind", StringComparison.Ordinal)),
-        Setting("CONFIG"), Setting("EXTRAOPTS"));
+        Lines(InstalledBalancer.Files()).Any(static l => l.TrimStart().StartsWith("bind", StringComparison.Ordinal)),
+        InstalledBalancer.Setting("CONFIG"), InstalledBalancer.Setting("EXTRAOPTS"));
 
     private static IEnumerable<string> AgentProblems(XElement resource)
     {
@@ -181,15 +181,6 @@ internal static partial class InstalledStack
         return loaded.Diagnostics.Select(static d => d.Format(Environment.ProcessId));
     }
 
-    /// <summary>CONFIG, and each -f of EXTRAOPTS, as haproxy.service reads them.</summary>
-    public static List<string> BalancerFiles()
-    {
-        string[] extra = (Setting("EXTRAOPTS") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return [Setting("CONFIG") ?? NodeFiles.Balancer, .. extra.Skip(1).Where((_, i) => extra[i] == "-f")];
-    }
-
-    private static string? Setting(string name) => UnitVariables.OfBalancer().GetValueOrDefault(name);
-
     private static string? Setting(string name, string[] files) => UnitVariables.Read(files).GetValueOrDefault(name);
 
     private static IEnumerable<string> Lines(IEnumerable<string> paths) => paths
@@ -215,7 +206,7 @@ internal static partial class InstalledStack
             }
         }
 
-        string pidFile = Setting("PIDFILE") ?? "/run/haproxy.pid";
+        string pidFile = InstalledBalancer.Setting("PIDFILE") ?? "/run/haproxy.pid";
         if (!int.TryParse(Lines([pidFile]).FirstOrDefault(), out int pid) || !Directory.Exists($"/proc/{pid}"))
         {
             Console.Write(isAgents ? "" : $"HAProxy does not run here ({pidFile}), so there is nothing to keep\n");

@@ -4,8 +4,6 @@ using System.Globalization;
 using System.Net;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Addresses;
-using Buoy.Features.Daily;
 using Buoy.Features.Floor;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
@@ -75,7 +73,7 @@ internal static class ProbeCommand
         var command = Describe("list", "Lists the probes and their results.", "probe list");
         command.Add(json);
         command.SetAction(p => Run("probe list", task => Print([.. task.ReadOverview().Probes.WholeSummaries],
-            p.GetValue(json) ? DailyJson.Default.ListProbeSummary : null, ["URL", "ADDRESS", "EXPECTS", "RESULT"],
+            p.GetValue(json) ? CommandJson.Default.ListProbeSummary : null, ["URL", "ADDRESS", "EXPECTS", "RESULT"],
             static probe => [probe.Url, probe.Address, probe.Expected, probe.Describe()])));
         return command;
     }
@@ -150,13 +148,13 @@ internal static class ProbeCommand
     {
         if (named is not null)
         {
-            return AddressCommand.Find(o, named)?.Address ?? throw Refusal(AddressCommand.Unknown(o, named));
+            return KnownAddresses.Find(o, named)?.Address ?? throw Refusal(KnownAddresses.Unknown(o, named));
         }
 
         string host = ProbeSettings.ParseUrl(url, "unnamed").IdnHost;
         if (IPAddress.IsValid(host))
         {
-            return AddressCommand.Find(o, host)?.Address ?? throw Refusal($"{AddressCommand.Unknown(o, host)}. "
+            return KnownAddresses.Find(o, host)?.Address ?? throw Refusal($"{KnownAddresses.Unknown(o, host)}. "
                 + "A probe always goes to a floating IP; to use this URL there, name one with --address");
         }
 
@@ -281,7 +279,7 @@ internal static class ProbeCommand
     private static void Remove(DailyTask task, string url, string? named)
     {
         var o = task.ReadOverview();
-        string? address = named is null ? null : AddressCommand.Find(o, named)?.Address ?? named;
+        string? address = named is null ? null : KnownAddresses.Find(o, named)?.Address ?? named;
         bool HasUrl(Probe probe) => ProbeSettings.NormalUrl(url, probe.Address) == probe.Url
             || ProbeSettings.NormalUrl(SiteName.InUrl(url), probe.Address) == probe.Url;
         bool IsMeant(Probe probe) => HasUrl(probe)

@@ -16,9 +16,6 @@ internal sealed class RemovalHost(DaemonContext daemon) : IDaemonPart, IDisposab
     /// <summary>The request to the node that leaves. The digests of <see cref="PrivateKeys.Stored"/> follow.</summary>
     public const string ForgetKeys = "forget-keys ";
 
-    /// <summary>Says why the machine has no key. It holds that key until <see cref="ForgetKeys"/> empties it.</summary>
-    public const string Marker = NodeFiles.Key + ".removed";
-
     private KeyWipe? _wipe;
 
     public string FaultName => "removal";
@@ -58,9 +55,9 @@ internal sealed class RemovalHost(DaemonContext daemon) : IDaemonPart, IDisposab
         return Threads.Run("request", () =>
         {
             List<string> lines = [.. ringFiles.Where(File.Exists).Select(KeyWipe.DeleteFile)];
-            if (ringFiles.Contains(NodeFiles.Key) && File.Exists(Marker))
+            if (ringFiles.Contains(NodeFiles.Key) && File.Exists(NodeFiles.RemovedKey))
             {
-                NodeFiles.Write(Marker, []);
+                NodeFiles.Write(NodeFiles.RemovedKey, []);
                 lines.Add($"deleted {NodeFiles.Key}");
             }
 

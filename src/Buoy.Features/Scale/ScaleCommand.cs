@@ -2,8 +2,8 @@ using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Check;
+using Buoy.Features.Floor;
 using Buoy.Features.Machine;
-using Buoy.Features.Setup;
 using Buoy.Linux.Sockets;
 using Buoy.Service;
 using Buoy.Service.Verdicts;
@@ -39,7 +39,7 @@ internal static class ScaleCommand
     /// <summary>Returns an error message if one of the arguments is not an address, or null.</summary>
     public static string? Problem(string[] further)
     {
-        if (Array.Find(further, static a => InitCommand.AddressOf(a) is null) is { } wrong)
+        if (Array.Find(further, static a => HostText.AddressOf(a) is null) is { } wrong)
         {
             return $"found '{wrong}', expected an IP address, as in 192.0.2.11 or 192.0.2.11/24";
         }
@@ -63,7 +63,7 @@ internal static class ScaleCommand
     /// </summary>
     public static void Welcome(string node)
     {
-        if (ExistingCluster.Find().IsScaledOut)
+        if (ExistingCluster.Find().Cib is { } cib && ScalePlan.HasHomes(cib.Root))
         {
             _ = Run("invite", (plan, facts) => plan.Spread([.. Nodes(facts).Union([node])]), static (_, _) => 0);
         }
@@ -76,9 +76,9 @@ internal static class ScaleCommand
 
     internal static string? Obstacle(ScalePlan plan, ClusterFacts facts, string[] further)
     {
-        var own = facts.Membership.Members.SelectMany(static m => m.Addresses).SelectMany(ExistingCluster.Resolve)
+        var own = facts.Membership.Members.SelectMany(static m => m.Addresses).SelectMany(HostText.Resolve)
             .Select(static ip => UdpAddress.Parse($"{ip}")).ToList();
-        if (Array.Find(further, a => own.Contains(InitCommand.AddressOf(a))) is { } taken)
+        if (Array.Find(further, a => own.Contains(HostText.AddressOf(a))) is { } taken)
         {
             return $"{taken} is a node's own address, expected a free one";
         }

@@ -15,7 +15,7 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
     {
         get
         {
-            string first = Migrate.InstalledStack.BalancerFiles()[0];
+            string first = InstalledBalancer.Files()[0];
             if (Directory.Exists(first))
             {
                 return Path.Combine(first, "kubernetes.cfg");

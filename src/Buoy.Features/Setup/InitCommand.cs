@@ -107,13 +107,14 @@ internal static class InitCommand
             return Fail("only root can write /etc and start services");
         }
 
-        var vip = AddressOf(floating);
+        var vip = HostText.AddressOf(floating);
         if (floating is not null && vip is null)
         {
             return Fail($"--address is '{floating}', expected an IP address, as in 192.0.2.10 or 192.0.2.10/24");
         }
 
-        if (gateway is not null && (AddressOf(gateway) is not { } inner || inner.IsV6 != vip?.IsV6 || inner == vip))
+        if (gateway is not null
+            && (HostText.AddressOf(gateway) is not { } inner || inner.IsV6 != vip?.IsV6 || inner == vip))
         {
             return Fail($"--server-gateway is '{gateway}', expected a second IP address of the family of --address");
         }
@@ -170,7 +171,7 @@ internal static class InitCommand
 
         string? ProblemOf(string address)
         {
-            if (AddressOf(address) == UdpAddress.Parse(own))
+            if (HostText.AddressOf(address) == UdpAddress.Parse(own))
             {
                 return $"{own} is this node's own address";
             }
@@ -184,7 +185,7 @@ internal static class InitCommand
             return Fail($"{mistake}. Nothing was changed. Choose a free address, or take this one with --force");
         }
 
-        var fronts = (isRouted ? [] : further ?? []).Select(static a => IPAddress.Parse($"{AddressOf(a)}"));
+        var fronts = (isRouted ? [] : further ?? []).Select(static a => IPAddress.Parse($"{HostText.AddressOf(a)}"));
         if (ApiSection.Plan(kubernetes, vip, fronts, existing, problem => Fail(problem)) is not { } api)
         {
             return 1;
@@ -207,7 +208,7 @@ internal static class InitCommand
             return 1;
         }
 
-        bool isRebound = former is not null && ApiSection.Rebind($"{AddressOf(former)}", $"{vip}");
+        bool isRebound = former is not null && ApiSection.Rebind($"{HostText.AddressOf(former)}", $"{vip}");
         if (former is not null && UnfinishedInit.Replace(former, floating!, existing) is { } failure)
         {
             return Fail(failure);
@@ -259,7 +260,7 @@ internal static class InitCommand
         {
             string parameters = api.Parameters + (gateway is null ? "" : " protection=auto");
             lines = StarterFiles.ClusterCrm(floating, servesAlone, isRouted, parameters,
-                Migrate.InstalledStack.Haproxy().CrmParameters(), services);
+                InstalledBalancer.CrmParameters(), services);
         }
 
         if (gateway is not null)
@@ -356,7 +357,8 @@ internal static class InitCommand
         }
 
         return Scale.ScaleCommand.Problem(further)
-            ?? further.Where(a => AddressOf(a) == floating || AddressOf(a)!.Value.IsV6 != floating.IsV6)
+            ?? further
+                .Where(a => HostText.AddressOf(a) == floating || HostText.AddressOf(a)!.Value.IsV6 != floating.IsV6)
                 .Select(static a => $"found {a}, expected another address of the family of --address").FirstOrDefault();
     }
 
@@ -389,11 +391,12 @@ internal static class InitCommand
 
         if (wanted is [var front, var gateway])
         {
-            Console.WriteLine(Check.ServerSegments.Route($"{AddressOf(front)}", $"{AddressOf(gateway)}"));
+            Console.WriteLine(
+                Check.ServerSegments.Route($"{HostText.AddressOf(front)}", $"{HostText.AddressOf(gateway)}"));
         }
 
         site?.Report();
-        site?.AddProbe($"{AddressOf(wanted[0])}", isRouted, namesAddress: existing.FloatingIpCount > 1);
+        site?.AddProbe($"{HostText.AddressOf(wanted[0])}", isRouted, namesAddress: existing.FloatingIpCount > 1);
         if (!alone && existing.OtherMembers is [_, ..] others)
         {
             Console.WriteLine($"{string.Join(" and ", others)} joined already; buoy invite adds a further node");
@@ -406,23 +409,6 @@ internal static class InitCommand
         }
 
         return CommandRunner.Run(InviteCommand.Create());
-    }
-
-    /// <summary>Returns the address of an IP[/LENGTH], or null if the text does not have that form.</summary>
-    public static UdpAddress? AddressOf(string? text)
-    {
-        if (text?.Split('/') is not [var first, .. var rest] || UdpAddress.Parse(first) is not { } address)
-        {
-            return null;
-        }
-
-        if (rest is not [var length, ..])
-        {
-            return address;
-        }
-
-        int maxBits = address.IsV6 ? 128 : 32;
-        return int.TryParse(length, out int bits) && bits >= 0 && bits <= maxBits ? address : null;
     }
 
     private sealed record Bgp(string[] Routers, uint As, uint PeerAs)

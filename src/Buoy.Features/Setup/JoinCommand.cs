@@ -128,7 +128,7 @@ internal static class JoinCommand
         DailyTask.Await(
             static () => ExistingCluster.Find().OtherMembers.Count > 0 ? null : Pending, TimeoutMs / 1000);
         task.AwaitIdle();
-        task.Finish(settles: Status.StatusCommand.Ask().FloatingIps.Count > 0);
+        task.Finish(settles: StatusQuery.Ask().FloatingIps.Count > 0);
     }
 
     private static void Install(byte[] version)

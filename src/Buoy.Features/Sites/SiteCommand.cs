@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Daily;
 using Buoy.Features.Floor;
 using Buoy.Features.Setup;
 using Buoy.Features.Sites.Editing;
@@ -51,7 +50,7 @@ internal static class SiteCommand
         command.Add(json);
         command.Add(resource);
         command.SetAction(p => Run("site list", task => Print(Read(task, p.GetValue(resource)),
-            p.GetValue(json) ? DailyJson.Default.ListListedSite : null,
+            p.GetValue(json) ? SiteJson.Default.ListListedSite : null,
             ["SITE", "BACKEND", "FRONTEND", "TLS", "SERVERS"], static site => site.Cells())));
         return command;
     }

@@ -51,7 +51,7 @@ internal static class ViewCommands
         {
             return DailyTask.Run("history", task => Console.WriteLine(System.Text.Json.JsonSerializer.Serialize(
                 [.. Shell.Cluster.LocalFacts.Ask(task.Daemon).Failovers.Take(view is ["latest"] ? ^1.. : ..)],
-                Daily.DailyJson.Default.ListFailoverRecord)));
+                CommandJson.Default.ListFailoverRecord)));
         }
 
         return Crm.Run(["history", .. view], Console.In, Console.Out, Console.Error);

@@ -168,5 +168,5 @@ internal sealed class OutcomeNames() : JsonStringEnumConverter<RequestOutcome>(J
     WriteIndented = true, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     Converters = [typeof(OutcomeNames)])]
 [JsonSerializable(typeof(TrafficAnswer))]
-[JsonSerializable(typeof(Web.ChartData))]
+[JsonSerializable(typeof(ChartData))]
 internal sealed partial class TrafficOutput : JsonSerializerContext;

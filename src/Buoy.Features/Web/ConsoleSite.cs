@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Cib;
+using Buoy.Features.Floor;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Top;
 
@@ -154,7 +155,7 @@ internal sealed class ConsoleSite(string? password, bool actions)
         }
         catch (CibException e)
         {
-            return ConsolePage.WithoutOverview(Status.StatusCommand.Unknown(e));
+            return ConsolePage.WithoutOverview(StatusQuery.Unknown(e));
         }
     }
 

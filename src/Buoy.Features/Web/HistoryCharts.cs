@@ -1,16 +1,9 @@
 using System.Text.Json;
 using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Features.Traffic;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Features.Web;
-
-/// <summary>What history.js draws.</summary>
-/// <param name="Incidents">A sentence for each, the newest first.</param>
-internal sealed record ChartData(
-    string Summary, int StepSeconds, DateTimeOffset From, IReadOnlyList<TrafficPoint> Series,
-    IReadOnlyList<TrafficEvent> Events, IReadOnlyList<Period> Outages, IReadOnlyList<string> Incidents);
 
 /// <summary>The console's charts of what clients have got on all nodes.</summary>
 internal sealed class HistoryCharts

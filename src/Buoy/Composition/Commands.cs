@@ -72,7 +72,7 @@ internal static class Commands
     /// The names of the programs that Buoy can act as, for the links that <c>buoy install</c> creates.
     /// </summary>
     public static IReadOnlyList<string> Names { get; } =
-        ["haproxy", .. ToolSet.All().Keys.Order(StringComparer.Ordinal)];
+        ["haproxy", .. AllTools.ByName().Keys.Order(StringComparer.Ordinal)];
 
     /// <summary>Runs a subcommand or a tool with its arguments.</summary>
     /// <param name="prefix">The arguments that selected it, for a program that starts itself again.</param>
@@ -122,7 +122,7 @@ internal static class Commands
                     return CommandTree.Run([name, .. args], Console.Out, Console.Error);
                 }
 
-                if (ToolSet.All().TryGetValue(name, out var tool))
+                if (AllTools.ByName().TryGetValue(name, out var tool))
                 {
                     return tool(args, Console.In, Console.Out, Console.Error);
                 }

@@ -113,7 +113,12 @@ internal sealed record DaemonFeatures(
                 return probes.Serve(text[ProbeRequest.Prefix.Length..]);
             }
 
-            return text == AlertRequest.Test ? alerts.Test() : Threads.Run("request", () => NodeRequests.Serve(text));
+            if (text == AlertRequest.Test)
+            {
+                return alerts.Test();
+            }
+
+            return Threads.Run("request", () => RelayedRequests.Serve(text));
         }
     }
 }

@@ -30,11 +30,11 @@ public sealed class ReleasedSharingTests
         using var worker = new FileWorker(loop);
         var journal = new ClusterJournal(new ReplicaHub(1), worker, Stored(release, "journal"), Assert.Fail);
         var entry = journal.Find(ClusterJournal.Applied, "lb")!;
-        var applied = SharingJson.Read(entry, SharingJson.Default.EarlierApply)!;
+        var applied = FrameJson.Read(entry, SharingJson.Default.EarlierApply)!;
         Assert.Equal((version, packed), (applied.Version, applied.Packed));
         Assert.Equal([1u, 2u], applied.Nodes);
         Assert.All(applied.Nodes, node => Assert.Equal(new InstallResult(entry.Stamp, true, null),
-            SharingJson.Read(journal.Find(ClusterJournal.Result, "lb", $"{node}"), SharingJson.Default.InstallResult)));
+            FrameJson.Read(journal.Find(ClusterJournal.Result, "lb", $"{node}"), SharingJson.Default.InstallResult)));
         var history = new SharedHistory(journal, 2).All;
         Assert.Equal(events, history.Count);
         Assert.Contains(history.SelectMany(static r => r.Steps), static s => s.What == "vip announced on lb2");

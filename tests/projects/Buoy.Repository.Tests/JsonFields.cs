@@ -1,6 +1,10 @@
 using System.Text.Json.Serialization.Metadata;
 using Buoy.Control;
+using Buoy.Features.Apply;
+using Buoy.Features.Check;
 using Buoy.Features.Daily;
+using Buoy.Features.Drill;
+using Buoy.Features.Floor;
 using Buoy.Features.Status;
 
 namespace Buoy.Repository.Tests;
@@ -14,12 +18,14 @@ internal static class JsonFields
     public static IEnumerable<string> All()
     {
         var daily = DailyJson.Default;
+        var common = CommandJson.Default;
         (string Command, JsonTypeInfo Output)[] commands =
         [
             ("status", Status), ("node list", daily.ListListedNode), ("server list", daily.ListListedServer),
-            ("address list", daily.ListFloatingIpSummary), ("probe list", daily.ListProbeSummary),
-            ("history", daily.ListFailoverRecord), ("check", daily.CheckReport), ("drill", daily.DrillReport),
-            ("revisions", daily.ListListedRevision), ("drain", ControlJson.Default.ListDrainReport),
+            ("address list", common.ListFloatingIpSummary), ("probe list", common.ListProbeSummary),
+            ("history", common.ListFailoverRecord), ("check", CheckJson.Default.CheckReport),
+            ("drill", DrillJson.Default.DrillReport), ("revisions", RevisionJson.Default.ListListedRevision),
+            ("drain", ControlJson.Default.ListDrainReport),
         ];
         return commands.SelectMany(static c => Below("", c.Output).Select(field => $"json {c.Command} {field}"));
     }

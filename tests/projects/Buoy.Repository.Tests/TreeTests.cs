@@ -22,7 +22,7 @@ public sealed class TreeTests
         "FileInstaller", // all files of a version are on the disk before the first is renamed
         "SupervisorSockets",
         "DaemonListener", "ListenerSocket", "ControlServer", "ServiceServer", // they rename sockets
-        "RingFile", "NodeRequests", "SitePlan", // they keep the former file as a backup
+        "RingFile", "RelayedRequests", "SitePlan", // they keep the former file as a backup
         "InitCommand", "JoinCommand", "InstallCommand", "UninstallCommand")] // they keep or restore a backup
     [InlineData(@"(?i)\bsig(hup|int|quit|kill|usr[12]|term) = \d", "ProcessControl")]
     [InlineData("(?<!self)/cmdline", "ProcessArguments")]

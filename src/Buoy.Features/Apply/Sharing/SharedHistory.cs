@@ -60,7 +60,7 @@ internal sealed class SharedHistory
     }
 
     private static List<FailoverRecord> Records(Replication.Frame? entry) =>
-        SharingJson.Read(entry, ControlJson.Default.ListFailoverRecord) ?? [];
+        FrameJson.Read(entry, ControlJson.Default.ListFailoverRecord) ?? [];
 
     private static List<FailoverRecord> Newest(IEnumerable<FailoverRecord> records) =>
         [.. records.DistinctBy(static r => (r.At, r.Cause)).OrderBy(static r => r.At).TakeLast(MaxRecords)];

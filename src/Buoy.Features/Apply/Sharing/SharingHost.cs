@@ -307,8 +307,8 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _held.Follow();
         var body = new Frame(FrameKind.Event, Body: System.Text.Encoding.UTF8.GetBytes(r.Body ?? ""));
         string? refusal = r.Command == FileCommand.Apply
-            ? Apply(SharingJson.Read(body, FileJson.Default.ApplyRequest), Reply)
-            : RunStep(r.Command, SharingJson.Read(body, FileJson.Default.FileRequest),
+            ? Apply(FrameJson.Read(body, FileJson.Default.ApplyRequest), Reply)
+            : RunStep(r.Command, FrameJson.Read(body, FileJson.Default.FileRequest),
                 responses => Reply(JsonSerializer.Serialize(responses, FileJson.Default.ListFileResponse)));
         if (refusal is not null)
         {

@@ -1,10 +1,7 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Trees;
-using Buoy.Replication;
 
 namespace Buoy.Features.Apply.Sharing;
 
@@ -20,21 +17,4 @@ namespace Buoy.Features.Apply.Sharing;
 [JsonSerializable(typeof(VersionManifest))]
 [JsonSerializable(typeof(List<CertificateRenewal>))]
 [JsonSerializable(typeof(Dictionary<string, PathFacts>))]
-internal sealed partial class SharingJson : JsonSerializerContext
-{
-    /// <summary>
-    /// Returns null if there is no entry, or if it cannot be parsed because a later release wrote it.
-    /// </summary>
-    public static T? Read<T>(Frame? entry, JsonTypeInfo<T> type)
-        where T : class
-    {
-        try
-        {
-            return entry is null ? null : JsonSerializer.Deserialize(entry.Body.Span, type);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
-}
+internal sealed partial class SharingJson : JsonSerializerContext;

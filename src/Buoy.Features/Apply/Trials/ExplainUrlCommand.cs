@@ -6,7 +6,7 @@ using Buoy.Balancer.Host;
 using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Daily;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Shell.Cluster;
 
@@ -82,7 +82,7 @@ internal sealed class ExplainUrlCommand
         }
 
         Console.WriteLine(isJson
-            ? JsonSerializer.Serialize(explanation, DailyJson.Default.UrlExplanation)
+            ? JsonSerializer.Serialize(explanation, CommandJson.Default.UrlExplanation)
             : string.Join('\n', ExplanationText.Lines(explanation)));
         return 0;
     }
