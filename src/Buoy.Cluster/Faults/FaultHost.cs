@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Logging;
 using Buoy.Cluster.Parts;
@@ -10,23 +9,33 @@ using Microsoft.Extensions.Logging;
 namespace Buoy.Cluster.Faults;
 
 /// <summary>Counts this node's faults, and exchanges the counts so that each node's status shows them all.</summary>
-internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger log) : IDaemonPart, IFaultSink
+internal sealed class FaultHost : IDaemonPart, IFaultSink
 {
-    private const byte KindByte = (byte)RingMessageKind.Faults;
-
     /// <summary>Reports are batched and their texts are cut, so that a repeating fault cannot flood the ring.</summary>
     private const int GatherMs = 200, MaxText = 300;
 
     private readonly SortedDictionary<string, FaultReport> _own = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<uint, List<FaultReport>> _others = [];
+    private readonly EventLoop _loop;
+    private readonly IClusterEngine _engine;
+    private readonly ILogger _log;
+    private readonly NodeReports<List<FaultReport>> _reports;
     private EventLoop.LoopTimer? _timer;
+
+    public FaultHost(EventLoop loop, IClusterEngine engine, ILogger log)
+    {
+        _loop = loop;
+        _engine = engine;
+        _log = log;
+        _reports = new(engine.LocalNodeId, new(RingMessageKind.Faults, ControlJson.Default.ListFaultReport),
+            message => Core?.Send(message));
+    }
 
     /// <summary>Null while the daemon loads its files.</summary>
     public DaemonCore? Core { get; set; }
 
     public bool CanContain => Core?.IsBroken != true;
 
-    public IEnumerable<FaultReport> Reports => _own.Values.Concat(_others.Values.SelectMany(static r => r));
+    public IEnumerable<FaultReport> Reports => _own.Values.Concat(_reports.ByNode.Values.SelectMany(static r => r));
 
     public RingMessageKind? Kind => RingMessageKind.Faults;
 
@@ -35,14 +44,14 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
     public void Note(string part, Exception error)
     {
         bool isOff = part is FaultReport.Acme or FaultReport.Quic or FaultReport.Files or FaultReport.History;
-        Log.Fault(log, part, $"internal error{(isOff ? ", so it is off until the daemon restarts" : "")}: {error}");
+        Log.Fault(_log, part, $"internal error{(isOff ? ", so it is off until the daemon restarts" : "")}: {error}");
         Count(part, error.Message);
         SetOff(part, isOff);
     }
 
     public void Note(string part, string text, long count = 1)
     {
-        Log.Fault(log, part, text);
+        Log.Fault(_log, part, text);
         Count(part, text, count);
     }
 
@@ -50,7 +59,7 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
     public void Count(string part, string text, long count = 1)
     {
         // The text may quote a damaged file, and is shown on terminals.
-        _own[part] = new(engine.LocalNodeName, part, count + (_own.GetValueOrDefault(part)?.Count ?? 0),
+        _own[part] = new(_engine.LocalNodeName, part, count + (_own.GetValueOrDefault(part)?.Count ?? 0),
             DateTimeOffset.UtcNow.ToUnixTimeSeconds(), TerminalText.Of(text, MaxText))
         {
             IsOff = IsOff(part),
@@ -69,24 +78,18 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
 
     public void OnView(ClusterView view)
     {
-        view.Left.Concat(view.Came).ToList().ForEach(node => _others.Remove(node));
+        _reports.OnView(view);
+        view.Came.ToList().ForEach(_reports.Forget);
         Publish();
     }
 
-    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
-    {
-        if (sender != engine.LocalNodeId)
-        {
-            _others[sender] = JsonSerializer.Deserialize(message[1..], ControlJson.Default.ListFaultReport) ?? [];
-        }
-    }
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message) => _reports.OnMessage(sender, message);
 
     private void Publish()
     {
         if (_own.Count > 0 && _timer is not { Pending: true })
         {
-            _timer = loop.Schedule(GatherMs, () => Core?.Send([KindByte,
-                .. JsonSerializer.SerializeToUtf8Bytes([.. _own.Values], ControlJson.Default.ListFaultReport)]));
+            _timer = _loop.Schedule(GatherMs, () => _reports.TrySend([.. _own.Values]));
         }
     }
 }

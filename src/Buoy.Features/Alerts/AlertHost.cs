@@ -36,6 +36,7 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
     private readonly Func<StatusSample?> _sampleStatus;
     private readonly Action<byte[]> _send;
     private readonly AlertStore _store;
+    private readonly NodeReports<NodeAlerts> _reports;
     private readonly AlertPlanner _planner;
     private readonly AlertCourier _courier;
     private readonly ClockHost _clock;
@@ -59,7 +60,8 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
         _sampleStatus = sampleStatus;
         _send = daemon.Send;
         _courier = new AlertCourier(daemon.RunDirectory);
-        _planner = new AlertPlanner(_engine.LocalNodeId);
+        _reports = new(_engine.LocalNodeId, new([KindByte, ReportByte], AlertJson.Default.NodeAlerts), _send);
+        _planner = new AlertPlanner(_engine.LocalNodeId, _reports.ByNode);
         _store = new AlertStore(daemon.StateDirectory);
         if (_store.LoadProblem is { } problem)
         {
@@ -81,6 +83,7 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
     public void OnView(ClusterView view)
     {
         var members = view.Members.OrderBy(static member => (member.Joined, member.NodeId));
+        _reports.OnView(view);
         _planner.OnView([.. members.Select(static member => member.NodeId)], view.Left, Now);
         _hasView = true;
         if (view.Members.Count > 1 && view.Came.Count > 0)
@@ -99,9 +102,9 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
             return;
         }
 
-        if (message[1] == ReportByte && JsonSerializer.Deserialize(message[2..], AlertJson.Default.NodeAlerts) is { } r)
+        if (message[1] == ReportByte)
         {
-            _planner.OnReport(sender, r);
+            _reports.OnMessage(sender, message);
         }
         else if (message[1] == SecretByte && SharedSecret.Read(Encoding.ASCII.GetString(message[2..])) is { } secret
             && _store.Take(secret))
@@ -312,8 +315,7 @@ internal sealed class AlertHost : IDaemonPart, IDisposable
         if (!own.SequenceEqual(_published))
         {
             _published = own;
-            var report = new NodeAlerts(own);
-            _send([KindByte, ReportByte, .. JsonSerializer.SerializeToUtf8Bytes(report, AlertJson.Default.NodeAlerts)]);
+            _reports.TrySend(new NodeAlerts(own));
         }
 
         if (own.Count > 0 && !_isSampling && _timer is not { Pending: true })

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Parts;
@@ -17,7 +16,6 @@ namespace Buoy.Features.Evidence;
 /// </summary>
 internal sealed class EvidenceHost : IDaemonPart, IDisposable
 {
-    private const byte KindByte = (byte)RingMessageKind.Evidence;
     private const int PollMs = 1000;
     private const string Part = "evidence";
 
@@ -29,17 +27,16 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
     private readonly BalancerContext _balancers;
     private readonly Func<MachineDiagnostics?> _inspectMachine;
     private readonly ChangeWarnings _changes;
-    private readonly Action<byte[]> _send;
     private readonly FileWorker _worker;
     private readonly CheckSurvey _checks;
     private readonly RoleChecks _roles = new();
-    private readonly SortedDictionary<uint, NodeDiagnostics> _others = [];
+    private readonly NodeReports<NodeDiagnostics> _reports;
 
     /// <summary>The surveys by resource. Only the worker thread uses them.</summary>
     private readonly Dictionary<string, BalancerSurvey> _surveys = [];
     private EventLoop.LoopTimer _timer;
     private NodeDiagnostics? _own;
-    private bool _isSent, _isBusy;
+    private bool _isBusy;
 
     /// <param name="inspectMachine">Finds what the next boot would run into. It may wait for the disk.</param>
     public EvidenceHost(
@@ -49,7 +46,8 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
         _loop = daemon.Loop;
         _engine = daemon.Engine;
         _controller = daemon.Controller;
-        _send = daemon.Send;
+        _reports = new(_engine.LocalNodeId, new(RingMessageKind.Evidence, ControlJson.Default.NodeDiagnostics),
+            daemon.Send, () => _controller.HasAgreed);
         _balancers = balancers;
         _inspectMachine = inspectMachine;
         _worker = new FileWorker(_loop);
@@ -62,8 +60,8 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
     /// The diagnostics of all members. This node's own do not go through the ring, because they may explain why there
     /// is no ring.
     /// </summary>
-    public IEnumerable<NodeDiagnostics> Reports =>
-        _others.Values.Append(_own).OfType<NodeDiagnostics>().OrderBy(static e => e.Node, StringComparer.Ordinal);
+    public IEnumerable<NodeDiagnostics> Reports => _reports.ByNode.Values.Append(_own).OfType<NodeDiagnostics>()
+        .OrderBy(static e => e.Node, StringComparer.Ordinal);
 
     public RingMessageKind? Kind => RingMessageKind.Evidence;
 
@@ -82,21 +80,9 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
 
     public ControlResponse Amend(long id, ControlResponse response) => _changes.Complete(id, response);
 
-    public void OnView(ClusterView view)
-    {
-        // These include a node that is already back with a new daemon.
-        view.Left.ToList().ForEach(id => _others.Remove(id));
-        _isSent = false;
-    }
+    public void OnView(ClusterView view) => _reports.OnView(view);
 
-    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
-    {
-        if (sender != _engine.LocalNodeId
-            && JsonSerializer.Deserialize(message[1..], ControlJson.Default.NodeDiagnostics) is { } evidence)
-        {
-            _others[sender] = evidence;
-        }
-    }
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message) => _reports.OnMessage(sender, message);
 
     public void Refresh()
     {
@@ -151,14 +137,15 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
     /// </summary>
     private void Publish(NodeDiagnostics evidence)
     {
-        _isSent &= _own is not null && _own.Node == evidence.Node && _own.Machine == evidence.Machine
+        bool isSame = _own is not null && _own.Node == evidence.Node && _own.Machine == evidence.Machine
             && _own.Balancers.SequenceEqual(evidence.Balancers);
+        if (!isSame)
+        {
+            _reports.MarkChanged();
+        }
+
         _own = evidence;
         _isBusy = false;
-        if (!_isSent && _controller.HasAgreed)
-        {
-            _isSent = true;
-            _send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(evidence, ControlJson.Default.NodeDiagnostics)]);
-        }
+        _reports.Publish(() => evidence);
     }
 }

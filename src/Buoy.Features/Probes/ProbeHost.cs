@@ -19,14 +19,15 @@ internal sealed class ProbeHost(
     EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log)
     : IDaemonPart, IDisposable
 {
-    private const byte KindByte = (byte)RingMessageKind.ProbeResults;
     private const string Part = "probes";
     private const int TickMs = 1000, OptionalMs = 300, MaxSources = 64;
 
     /// <summary>This limit spreads many probes over their interval.</summary>
     private const int MaxStartsPerTick = 10;
 
-    private readonly SortedDictionary<uint, NodeProbes> _others = [];
+    private readonly NodeReports<NodeProbes> _reports = new(
+        self, new(RingMessageKind.ProbeResults, ControlJson.Default.NodeProbes), send, () => controller.HasAgreed);
+
     private readonly Dictionary<Probe, ProbeWatch> _watches = [];
     private readonly HashSet<string> _ownSources = [];
     private readonly List<Probe> _trials = [];
@@ -34,11 +35,11 @@ internal sealed class ProbeHost(
     private readonly Lock _posting = new();
     private EventLoop.LoopTimer? _timer;
     private CibVersion? _version;
-    private bool _isSent, _isDisposed;
+    private bool _isDisposed;
 
     public event Action? TargetsChanged;
 
-    public IEnumerable<NodeProbes> Reports => _others.Values.Append(Own);
+    public IEnumerable<NodeProbes> Reports => _reports.ByNode.Values.Append(Own);
 
     /// <summary>The floating IP and port of each probe.</summary>
     public IReadOnlySet<IPEndPoint> Targets { get; private set; } = new HashSet<IPEndPoint>();
@@ -64,17 +65,14 @@ internal sealed class ProbeHost(
 
     public void OnView(ClusterView view)
     {
-        // These include a node that is already back with a new daemon.
-        view.Left.ToList().ForEach(id => _others.Remove(id));
-        _isSent = false;
+        _reports.OnView(view);
         _timer ??= loop.ScheduleAligned(TickMs, Tick);
     }
 
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (sender != self && JsonSerializer.Deserialize(message[1..], ControlJson.Default.NodeProbes) is { } report)
+        if (_reports.OnMessage(sender, message) is not null)
         {
-            _others[sender] = report;
             UpdateSources();
         }
     }
@@ -137,7 +135,11 @@ internal sealed class ProbeHost(
 
     private void Forget(Probe probe)
     {
-        _isSent &= _watches[probe].Report is null;
+        if (_watches[probe].Report is not null)
+        {
+            _reports.MarkChanged();
+        }
+
         _watches[probe] = new ProbeWatch(probe);
     }
 
@@ -167,7 +169,7 @@ internal sealed class ProbeHost(
         foreach (var gone in _watches.Keys.Except(own).ToList())
         {
             _watches.Remove(gone);
-            _isSent = false;
+            _reports.MarkChanged();
         }
 
         foreach (var probe in own)
@@ -243,7 +245,11 @@ internal sealed class ProbeHost(
                 LogChange(report);
             }
 
-            _isSent &= watch?.Report == before;
+            if (watch?.Report != before)
+            {
+                _reports.MarkChanged();
+            }
+
             Publish();
         });
         return result;
@@ -264,7 +270,7 @@ internal sealed class ProbeHost(
     {
         if (_ownSources.Count < MaxSources && _ownSources.Add($"{source}"))
         {
-            _isSent = false;
+            _reports.MarkChanged();
             UpdateSources();
         }
     }
@@ -280,12 +286,5 @@ internal sealed class ProbeHost(
         }
     }
 
-    private void Publish()
-    {
-        if (!_isSent && controller.HasAgreed)
-        {
-            _isSent = true;
-            send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(Own, ControlJson.Default.NodeProbes)]);
-        }
-    }
+    private void Publish() => _reports.Publish(() => Own);
 }

@@ -17,16 +17,11 @@ using Buoy.Service;
 
 namespace Buoy.Features.Traffic;
 
-/// <summary>
-/// Measures the clients of this node's floating IPs, and keeps every member's last report. The status reads only what
-/// has come through the ring, so it is the same on all nodes.
-/// </summary>
+/// <summary>Measures the clients of this node's floating IPs, and publishes what they get.</summary>
 internal sealed class TrafficHost(
-    EventLoop loop, AddressNode node, BalancerContext balancers, ClusterController controller, Action<byte[]> send,
+    EventLoop loop, AddressNode node, BalancerContext balancers, ClusterController controller, TrafficReports published,
     Action<string> problem) : IDaemonPart, IDisposable
 {
-    private const byte KindByte = (byte)RingMessageKind.Traffic;
-
     /// <summary>
     /// A change of state is sent at once. Changed counters alone wait for NumbersMs, because each message wakes the
     /// ring.
@@ -34,20 +29,14 @@ internal sealed class TrafficHost(
     private const int PollMs = 1000, NumbersMs = 5000;
     private const int MaxBans = 64;
 
-    /// <summary>
-    /// The maximum number of ports in one message, over all floating IPs. That keeps it well below the ring's size
-    /// limit.
-    /// </summary>
-    private const int MaxPorts = 1000;
-
-    private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
+    private readonly NodeReports<List<TrafficReport>> _reports = published.Nodes;
     private readonly Dictionary<string, AddressTraffic> _addresses = [];
     private readonly List<SynSample> _samples = [];
     private readonly Queue<IPNetwork> _banned = [];
     private readonly List<(HealthRequirement Need, string? Problem)> _verdicts = [];
     private readonly BalancerChanges _changes = new();
     private HashSet<IPAddress> _sampled = [];
-    private (string? States, long Numbers, long At) _sent = ("", 0, 0);
+    private (string States, long Numbers, long At) _sent = ("", 0, 0);
     private EventLoop.LoopTimer? _timer;
     private ProbeFlows _probes = ProbeFlows.None;
 
@@ -65,29 +54,13 @@ internal sealed class TrafficHost(
     /// <summary>What fails a part of this node's clients. It is called once a second.</summary>
     public Func<List<FailingTraffic>> Failing { get; set; } = static () => [];
 
-    /// <summary>The nodes that have a floating IP and a built-in balancer behind it.</summary>
-    public List<string> Serving =>
-        [.. _reports.Values.SelectMany(static all => all).Where(r => r.Ports is not null).Select(static r => r.Node)];
-
-    public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
-        .Select(static r => r with
-        {
-            Ports = r.Ports?.Select(static p => p with { Regulars = null, Usual = null, Responds = null }).ToList(),
-        });
-
     public RingMessageKind? Kind => RingMessageKind.Traffic;
 
-    public MembershipReport Report(MembershipReport report) => report with { Traffic = [.. Reports] };
+    public MembershipReport Report(MembershipReport report) => report with { Traffic = [.. published.All] };
 
     public void OnView(ClusterView view)
     {
-        // These include a node that is already back with a new daemon.
-        view.Left.ToList().ForEach(id => _reports.Remove(id));
-        if (_sent.States != "")
-        {
-            _sent.States = null;
-        }
-
+        _reports.OnView(view);
         balancers.Probes = CurrentProbes;
         _timer ??= loop.ScheduleAligned(PollMs, Poll);
     }
@@ -96,15 +69,14 @@ internal sealed class TrafficHost(
     {
         try
         {
-            _reports[sender] = JsonSerializer.Deserialize(message[1..], ControlJson.Default.ListTrafficReport) ?? [];
-            if (sender != node.Node)
+            if (_reports.OnMessage(sender, message) is { } reports && sender != node.Node)
             {
-                _reports[sender].ForEach(r => Of(r.Resource).Learn(sender, r, EventLoop.Now));
+                reports.ForEach(r => Of(r.Resource).Learn(sender, r, EventLoop.Now));
             }
         }
         catch (JsonException e)
         {
-            _reports.Remove(sender);
+            _reports.Forget(sender);
             problem($"cannot read the client counters of node {sender}: {e.Message}");
         }
     }
@@ -126,19 +98,6 @@ internal sealed class TrafficHost(
     {
         _timer?.Cancel();
         _samples.ForEach(static s => s.Dispose());
-    }
-
-    /// <summary>If there are too many ports, each floating IP reports only those in the worst state.</summary>
-    internal static byte[] Encode(List<TrafficReport> reports)
-    {
-        bool allPortsFit = reports.Sum(static r => r.Ports?.Count) <= MaxPorts;
-        var sent = allPortsFit ? reports : reports.ConvertAll(WithWorstPorts);
-        return JsonSerializer.SerializeToUtf8Bytes(sent, ControlJson.Default.ListTrafficReport);
-
-        TrafficReport WithWorstPorts(TrafficReport report) => report with
-        {
-            Ports = report.Ports?.OrderByDescending(static p => p.State).Take(MaxPorts / reports.Count).ToList(),
-        };
     }
 
     private AddressTraffic Of(string resource)
@@ -340,7 +299,7 @@ internal sealed class TrafficHost(
                 return null;
             }
 
-            return (_reports.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
+            return (_reports.ByNode.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
                 [.. impairments.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]);
         }
     }
@@ -358,11 +317,13 @@ internal sealed class TrafficHost(
                 $"{p.Port} {p.State} {p.Accepted > 0} {p.Answered > 0} {p.Drop is null} {p.Limit},") ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered)
             + (long)Math.Ceiling(reports.Sum(static r => r.ClientRate ?? 0));
-        if (controller.HasAgreed
-            && (states != _sent.States || (numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs)))
+        bool hasNewNumbers = numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs;
+
+        // To a new member, no report says the same as an empty one.
+        bool isMissed = _reports.IsDue && reports.Count > 0;
+        if ((states != _sent.States || hasNewNumbers || isMissed) && _reports.TrySend(TrafficReports.Bounded(reports)))
         {
             _sent = (states, numbers, EventLoop.Now);
-            send([KindByte, .. Encode(reports)]);
         }
     }
 }

@@ -61,12 +61,13 @@ internal sealed record DaemonFeatures(
         {
             NodeAddresses = nodeAddresses.All, IsPaused = probe => holds?.Pauses(probe) == true,
         };
+        var counted = new TrafficReports(daemon.Controller, daemon.Send);
         var traffic = new TrafficHost(
-            loop, daemon.Addresses!, Balancers, daemon.Controller, daemon.Send, text => Log.Guard(daemon.Logger, text))
+            loop, daemon.Addresses!, Balancers, daemon.Controller, counted, text => Log.Guard(daemon.Logger, text))
         {
             Probed = () => probes.Targets, ProbeSources = () => probes.Sources, ProbeHosts = () => probes.Hosts,
         };
-        var history = new HistoryHost(daemon, Balancers.Hub, () => traffic.Serving, () => Balancers.Setups.Count > 0);
+        var history = new HistoryHost(daemon, Balancers.Hub, () => counted.Serving, () => Balancers.Setups.Count > 0);
         var clients = new ClientHost(daemon, history, resource => sharing?.IsGoingBack(resource) == true);
         var survey = new HoldSurvey(Balancers, daemon.RunDirectory, clients.Recent, nodeAddresses.All)
         {
@@ -85,7 +86,7 @@ internal sealed record DaemonFeatures(
         };
         Balancers.ReloadAsked = reload.ReloadUnasked;
         probes.TargetsChanged += Balancers.ShareProbes;
-        sharing?.ClientEvidence = () => (probes.Reports, traffic.Reports);
+        sharing?.ClientEvidence = () => (probes.Reports, counted.All);
         protection.Disconnects.Requested += traffic.OnDisconnected;
 
         // The protection comes last, because the other parts' messages after a change of membership must not wait

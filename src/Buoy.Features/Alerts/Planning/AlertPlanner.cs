@@ -24,7 +24,8 @@ public sealed record AlertDelivery(AlertRecipient Recipient, StatusSample Status
 /// Decides what this node sends, and when (verdict.md, "Alerts"). There is no queue: each sample of the status is
 /// compared with what a recipient has got last, so whatever is sent has the present state.
 /// </summary>
-public sealed class AlertPlanner(uint self)
+/// <param name="others">The last report of each other member, which the caller keeps up to date.</param>
+public sealed class AlertPlanner(uint self, IReadOnlyDictionary<uint, NodeAlerts> others)
 {
     public const int MaxPerHour = 6;
 
@@ -45,7 +46,6 @@ public sealed class AlertPlanner(uint self)
     private const long FirstRetryMs = 10_000, MaxRetryMs = 300_000;
     private const long HourSeconds = 3600, IncidentSeconds = 86_400;
 
-    private readonly Dictionary<uint, NodeAlerts> _others = [];
     private readonly Dictionary<string, Attempts> _attempts = [];
     private StatusWatch _watch = new();
     private Dictionary<string, Sighting> _sightings = [];
@@ -67,13 +67,7 @@ public sealed class AlertPlanner(uint self)
         }
 
         _members = members;
-        foreach (uint node in left)
-        {
-            _others.Remove(node);
-        }
     }
-
-    public void OnReport(uint node, NodeAlerts report) => _others[node] = report;
 
     public void OnBook(AlertBook book)
     {
@@ -259,7 +253,7 @@ public sealed class AlertPlanner(uint self)
             return _attempts[recipient].State;
         }
 
-        return _others.GetValueOrDefault(node)?.Recipients.FirstOrDefault(state => state.Recipient == recipient);
+        return others.GetValueOrDefault(node)?.Recipients.FirstOrDefault(state => state.Recipient == recipient);
     }
 
     private AlertDelivery? Plan(AlertRecipient recipient, StatusSample status, AlertTime now)

@@ -12,13 +12,15 @@ internal sealed class AlertCluster
     private const long Epoch = 1_800_000_000;
 
     private readonly Dictionary<uint, AlertPlanner> _planners = [];
+    private readonly Dictionary<uint, Dictionary<uint, NodeAlerts>> _reports = [];
     private uint[][] _partitions = [];
 
     public AlertCluster(string kind = RecipientKind.Webhook)
     {
         foreach (uint node in (uint[])[1, 2, 3])
         {
-            _planners[node] = new(node);
+            _reports[node] = [];
+            _planners[node] = new(node, _reports[node]);
             _planners[node].OnBook(AlertBook.Empty with { Recipients = [new("a", kind, "https://chat.test/", Epoch)] });
         }
 
@@ -77,6 +79,7 @@ internal sealed class AlertCluster
             foreach (uint node in members)
             {
                 uint[] before = Array.Find(_partitions, other => other.Contains(node)) ?? [];
+                before.Except(members).ToList().ForEach(left => _reports[node].Remove(left));
                 _planners[node].OnView(members, [.. before.Except(members)], Now);
             }
 
@@ -140,7 +143,7 @@ internal sealed class AlertCluster
         Array.ForEach(members, node => _planners[node].OnBook(change(_planners[node].Book)));
         foreach (var (from, to) in members.SelectMany(from => members.Except([from]).Select(to => (from, to))))
         {
-            _planners[to].OnReport(from, new(_planners[from].Own));
+            _reports[to][from] = new(_planners[from].Own);
         }
     }
 }

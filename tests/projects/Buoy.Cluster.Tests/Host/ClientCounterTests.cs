@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using Buoy.Control;
 using Buoy.Features.Traffic;
 using Buoy.Network.Guard;
@@ -118,8 +119,9 @@ public sealed class ClientCounterTests
                 Regulars = [.. Enumerable.Repeat(uint.MaxValue, 32)],
                 Usual = new(600, 1e-9f / 3, 1e-9f / 3, 1e-9f / 3), Drop = new(50, 100),
             })];
-        byte[] message = TrafficHost.Encode(
+        var sent = TrafficReports.Bounded(
             [.. Enumerable.Repeat(new TrafficReport("vip", "", "", ports, new Dictionary<string, bool>()), 500)]);
+        byte[] message = JsonSerializer.SerializeToUtf8Bytes(sent, ControlJson.Default.ListTrafficReport);
         Assert.InRange(message.Length, 1, 3 << 18);
         Assert.Equal(500, message.AsSpan().Count("10256"u8));
     }

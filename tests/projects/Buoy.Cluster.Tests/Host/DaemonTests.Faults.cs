@@ -166,8 +166,8 @@ public sealed partial class DaemonTests
             NodeId = 1, NodeName = "a", ClusterName = "c", TransitionUuid = "u", Scheduler = _scheduler,
             Editor = CibEditing.Apply, InitialCib = CibReplica.OfNewCluster(),
         });
-        using var traffic = new TrafficHost(
-            loop, node, new() { Processes = { ["lb"] = null! } }, controller, static _ => { }, Assert.Fail);
+        using var traffic = new TrafficHost(loop, node, new() { Processes = { ["lb"] = null! } }, controller,
+            new TrafficReports(controller, static _ => { }), Assert.Fail);
         traffic.OnView(new(new(4, 1), [], [], [], true, 0));
         Assert.True(SpinWait.SpinUntil(() =>
         {
