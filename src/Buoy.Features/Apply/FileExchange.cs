@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
@@ -15,21 +16,20 @@ internal sealed class FileExchange
 
     private const string Fetch = "files-fetch", Response = "files-response", Content = "files-content";
 
-    private readonly EventLoop _loop;
     private readonly ReplicaHub _hub;
     private readonly FileWorker _worker;
     private readonly FileStore _store;
     private readonly Func<uint, string> _nameOf;
-    private readonly Dictionary<long, Asked> _open = [];
+    private readonly NodeCalls<(string Command, FileRequest Body), List<FileResponse>> _calls;
     private string? _unsaved;
 
     public FileExchange(EventLoop loop, ReplicaHub hub, FileWorker worker, FileStore store, Func<uint, string> nameOf)
     {
-        _loop = loop;
         _hub = hub;
         _worker = worker;
         _store = store;
         _nameOf = nameOf;
+        _calls = new(loop, SendRequest, worker.Contain);
         hub.Received += (node, frame) => worker.Contain(() => OnReceived(node, frame));
     }
 
@@ -41,14 +41,7 @@ internal sealed class FileExchange
     public void Ask(string command, FileRequest request, Action<List<FileResponse>> done)
     {
         long id = _hub[ReplicaHub.ClusterScope].NextStamp(DateTimeOffset.UtcNow);
-        var limit = _loop.Schedule(TimeoutMs, () => _worker.Contain(() => End(id, "it does not respond")));
-        _open[id] = new Asked([.. _hub.Peers, _hub.Self], [], responses =>
-        {
-            limit.Cancel();
-            done(responses);
-        });
-        _hub.Publish(new Frame(
-            FrameKind.Event, command, id, JsonSerializer.SerializeToUtf8Bytes(request, FileJson.Default.FileRequest)));
+        _calls.Ask(id, (command, request), [.. _hub.Peers, _hub.Self], TimeoutMs, result => done(ByNode(result)));
     }
 
     /// <summary>Calls back when the store has a version, or with the reason why it has not.</summary>
@@ -87,8 +80,7 @@ internal sealed class FileExchange
     }
 
     /// <summary>What was under way is lost: each node's stream begins anew.</summary>
-    public void OnView() => _open.Keys.ToList().ForEach(
-        id => End(id, "the cluster's membership has changed", isInterrupted: true));
+    public void OnView() => _calls.Interrupt();
 
     private void OnReceived(uint node, Frame frame)
     {
@@ -103,10 +95,9 @@ internal sealed class FileExchange
         }
         else if (frame.Key == Response)
         {
-            if (_open.TryGetValue(frame.Stamp, out var asked) && asked.Missing.Remove(node))
+            if (_calls.Takes(node, frame.Stamp))
             {
-                asked.Responses.AddRange(FrameJson.Read(frame, FileJson.Default.ListFileResponse) ?? []);
-                _ = asked.Missing.Count == 0 && End(frame.Stamp, "");
+                _calls.OnReply(node, frame.Stamp, FrameJson.Read(frame, FileJson.Default.ListFileResponse) ?? []);
             }
         }
         else if (FrameJson.Read(frame, FileJson.Default.FileRequest) is { } request)
@@ -143,17 +134,17 @@ internal sealed class FileExchange
     private void Respond(Frame to, List<FileResponse> responses) => _hub.Publish(new Frame(FrameKind.Event, Response,
         to.Stamp, JsonSerializer.SerializeToUtf8Bytes(responses, FileJson.Default.ListFileResponse)));
 
-    private bool End(long id, string why, bool isInterrupted = false)
+    private void SendRequest(long id, (string Command, FileRequest Body) request) => _hub.Publish(new Frame(
+        FrameKind.Event, request.Command, id,
+        JsonSerializer.SerializeToUtf8Bytes(request.Body, FileJson.Default.FileRequest)));
+
+    /// <summary>Returns the responses by name, with an error for each node that has given none.</summary>
+    private List<FileResponse> ByNode(CallResult<List<FileResponse>> result)
     {
-        if (_open.Remove(id, out var asked))
-        {
-            var missing = asked.Missing.Select(node =>
-                new FileResponse(_nameOf(node), why) { TakesCommits = true, IsInterrupted = isInterrupted });
-            asked.Done([.. asked.Responses.Concat(missing).OrderBy(static r => r.Node, StringComparer.Ordinal)]);
-        }
-
-        return asked is not null;
+        string why = result.IsInterrupted ? "the cluster's membership has changed" : "it does not respond";
+        var missing = result.Missing.Select(node =>
+            new FileResponse(_nameOf(node), why) { TakesCommits = true, IsInterrupted = result.IsInterrupted });
+        var given = result.Replies.SelectMany(static responses => responses);
+        return [.. given.Concat(missing).OrderBy(static r => r.Node, StringComparer.Ordinal)];
     }
-
-    private sealed record Asked(HashSet<uint> Missing, List<FileResponse> Responses, Action<List<FileResponse>> Done);
 }

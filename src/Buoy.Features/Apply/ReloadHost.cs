@@ -36,9 +36,7 @@ internal delegate void ReloadCommit(string resource, string? user, bool mayBeSki
 /// process, which then has the present variables and addresses of names, and no runtime state. A reload of all nodes
 /// begins on the one that was asked, so that the others find its changes committed.
 /// </summary>
-internal sealed class ReloadHost(
-    EventLoop loop, IClusterEngine engine, IAgentExecutor executor, Action<byte[]> send,
-    Action<long, ControlResponse> reply, ReloadCommit commit) : IDaemonPart
+internal sealed class ReloadHost : IDaemonPart
 {
     private const byte KindByte = (byte)RingMessageKind.Reload;
     private const int Ok = 0, NotRunning = 7;
@@ -49,21 +47,27 @@ internal sealed class ReloadHost(
     /// <summary>A daemon that has just started learns of its balancers from their first operations.</summary>
     private const int StartWaitMs = 30_000, StartPollMs = 100;
 
-    private readonly Dictionary<long, PendingReload> _open = [];
+    private readonly DaemonContext _daemon;
+    private readonly ReloadCommit _commit;
+    private readonly NodeCalls<ReloadMessage, ReloadMessage> _calls;
     private IReadOnlyList<ViewMember> _members = [];
 
-    private sealed record PendingReload(HashSet<uint> Missing, string? Resource)
+    public ReloadHost(DaemonContext daemon, BalancerContext balancers, ReloadCommit commit)
     {
-        public SortedDictionary<string, List<ReloadResult>> Responses { get; } = new(StringComparer.Ordinal);
-
-        /// <summary>A restart follows, so it does not matter whether any node knows the resource.</summary>
-        public bool OnlyCommits { get; init; }
+        _daemon = daemon;
+        _commit = commit;
+        _calls = new(daemon.Loop, (_, request) => Send(request)) { TakesAnyReply = true };
+        balancers.ReloadAsked = ReloadUnasked;
     }
 
-    /// <summary>Those of the present CIB.</summary>
-    public required Func<CibResources> Resources { get; init; }
+    /// <param name="OnlyCommits">A restart follows, so it does not matter whether any node knows the resource.</param>
+    private sealed record AskedReload(string? Resource, bool OnlyCommits);
 
     public RingMessageKind? Kind => RingMessageKind.Reload;
+
+    private IClusterEngine Engine => _daemon.Engine;
+
+    private CibResources Resources => new(_daemon.Controller.Cib);
 
     public bool Serve(long id, ControlRequest request)
     {
@@ -77,17 +81,13 @@ internal sealed class ReloadHost(
     }
 
     /// <summary>Called after SIGUSR2. The log has the result.</summary>
-    public void ReloadUnasked(string resource) => ReloadHere(resource, null, static _ => true, static _ => { });
+    private void ReloadUnasked(string resource) => ReloadHere(resource, null, static _ => true, static _ => { });
 
     /// <summary>Stops waiting for the responses of nodes that have left.</summary>
     public void OnView(ClusterView view)
     {
         _members = view.Members;
-        foreach (var (id, asked) in _open.ToArray())
-        {
-            asked.Missing.IntersectWith(view.Members.Select(static m => m.NodeId));
-            EndWhenAll(id, asked);
-        }
+        _calls.StopAwaiting(node => !view.Members.Any(member => member.NodeId == node));
     }
 
     /// <summary>Handles a reload request or a response from the ring.</summary>
@@ -98,41 +98,41 @@ internal sealed class ReloadHost(
             return;
         }
 
-        bool isOrigin = reload.Origin == engine.LocalNodeId;
+        bool isOrigin = reload.Origin == Engine.LocalNodeId;
         if (reload.Results is null && !(isOrigin && reload.SparesOrigin))
         {
             ReloadHere(reload.Resource, null, resource => reload.OnlyCommitted?.Contains(resource) != true,
-                results => Send(reload with { Node = engine.LocalNodeName, Results = results }));
+                results => Send(reload with { Node = Engine.LocalNodeName, Results = results }));
         }
-        else if (reload.Results is not null && isOrigin && _open.TryGetValue(reload.Id, out var asked))
+        else if (reload.Results is not null && isOrigin)
         {
-            asked.Responses[reload.Node ?? ""] = reload.Results;
-            asked.Missing.Remove(sender);
-            EndWhenAll(reload.Id, asked);
+            _calls.OnReply(sender, reload.Id, reload);
         }
     }
 
     /// <summary>The agent remembers a renamed resource, whose reload would replace its successor's process.</summary>
     private List<string> Reloadable()
     {
-        var configured = Resources();
-        return [.. executor.Reloadable.Where(known => configured.Find(BalancerContext.NameOf(known)) is not null)];
+        var configured = Resources;
+        var known = _daemon.Executor.Reloadable;
+        return [.. known.Where(resource => configured.Find(BalancerContext.NameOf(resource)) is not null)];
     }
 
     private void AskWhenReady(long id, ControlRequest request, long deadline)
     {
-        bool hasBalancer = Resources().Primitives.Any(static r => r.IsBalancer);
+        bool hasBalancer = Resources.Primitives.Any(static r => r.IsBalancer);
         if (Reloadable().Count > 0 || !request.Arguments.ContainsKey("local") || !hasBalancer)
         {
             Ask(id, request);
         }
         else if (EventLoop.Now < deadline)
         {
-            _ = loop.Schedule(StartPollMs, () => AskWhenReady(id, request, deadline));
+            _ = _daemon.Loop.Schedule(StartPollMs, () => AskWhenReady(id, request, deadline));
         }
         else
         {
-            reply(id, new(ControlStatus.Error, "", "this node has not joined its cluster, so nothing was committed"));
+            _daemon.Respond(id,
+                new(ControlStatus.Error, "", "this node has not joined its cluster, so nothing was committed"));
         }
     }
 
@@ -140,27 +140,19 @@ internal sealed class ReloadHost(
     private void Ask(long id, ControlRequest request)
     {
         string? resource = request.Arguments.GetValueOrDefault("resource");
-        var asked = new PendingReload([], resource) { OnlyCommits = request.Arguments.ContainsKey("commit-only") };
-        ReloadHere(resource, request.Arguments.GetValueOrDefault("by"), _ => !asked.OnlyCommits, results =>
+        var asked = new AskedReload(resource, OnlyCommits: request.Arguments.ContainsKey("commit-only"));
+        ReloadHere(resource, request.Arguments.GetValueOrDefault("by"), _ => !asked.OnlyCommits, own =>
         {
-            asked.Responses[engine.LocalNodeName] = results;
-            bool goesOn = !request.Arguments.ContainsKey("local") && results.TrueForAll(IsGood);
-            asked.Missing.UnionWith(goesOn ? _members.Select(static m => m.NodeId) : []);
-            asked.Missing.Remove(engine.LocalNodeId);
-            _open[id] = asked;
-            if (asked.Missing.Count == 0)
-            {
-                End(id);
-                return;
-            }
-
-            var committed = results.Where(static r => r.Output is not null).Select(static r => r.Resource);
-            Send(new ReloadMessage(engine.LocalNodeId, id, resource, null, null)
+            bool goesOn = !request.Arguments.ContainsKey("local") && own.TrueForAll(IsGood);
+            var others = _members.Select(static m => m.NodeId).Except([Engine.LocalNodeId]);
+            var committed = own.Where(static r => r.Output is not null).Select(static r => r.Resource);
+            var message = new ReloadMessage(Engine.LocalNodeId, id, resource, null, null)
             {
                 OnlyCommitted = asked.OnlyCommits && resource is not null ? [resource] : [.. committed],
                 SparesOrigin = true,
-            });
-            _ = loop.Schedule(TimeoutMs, () => End(id));
+            };
+            _calls.Ask(id, message, goesOn ? others : [], TimeoutMs,
+                result => _daemon.Respond(id, Summarize(asked, own, result)));
         });
     }
 
@@ -178,11 +170,11 @@ internal sealed class ReloadHost(
                 return;
             }
 
-            commit(next, user, !replaces(next), committed =>
+            _commit(next, user, !replaces(next), committed =>
             {
                 if (committed is null && replaces(next))
                 {
-                    executor.Reload(next, refusesDamagedPem: true, Add);
+                    _daemon.Executor.Reload(next, refusesDamagedPem: true, Add);
                     return;
                 }
 
@@ -200,23 +192,7 @@ internal sealed class ReloadHost(
     }
 
     private void Send(ReloadMessage reload) =>
-        send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(reload, ReloadJson.Default.ReloadMessage)]);
-
-    private void EndWhenAll(long id, PendingReload asked)
-    {
-        if (asked.Missing.Count == 0)
-        {
-            End(id);
-        }
-    }
-
-    private void End(long id)
-    {
-        if (_open.Remove(id, out var asked))
-        {
-            reply(id, Summarize(asked));
-        }
-    }
+        _daemon.Send([KindByte, .. JsonSerializer.SerializeToUtf8Bytes(reload, ReloadJson.Default.ReloadMessage)]);
 
     private static bool IsGood(ReloadResult result) => result.Rc is Ok or NotRunning;
 
@@ -233,10 +209,17 @@ internal sealed class ReloadHost(
     /// Builds the response, with a line for each node. It is an error if a node could not reload, or none knows the
     /// resource.
     /// </summary>
-    private static ControlResponse Summarize(PendingReload asked)
+    private ControlResponse Summarize(AskedReload asked, List<ReloadResult> own, CallResult<ReloadMessage> others)
     {
+        SortedDictionary<string, List<ReloadResult>> byNode = new(StringComparer.Ordinal);
+        byNode[Engine.LocalNodeName] = own;
+        foreach (var reply in others.Replies)
+        {
+            byNode[reply.Node ?? ""] = reply.Results!;
+        }
+
         List<string> good = [], bad = [], warnings = [];
-        foreach (var (node, r) in asked.Responses.SelectMany(static n => n.Value, static (n, r) => (n.Key, r)))
+        foreach (var (node, r) in byNode.SelectMany(static n => n.Value, static (n, r) => (n.Key, r)))
         {
             warnings.AddRange(r.Warnings.Split('\n', StringSplitOptions.RemoveEmptyEntries));
             if (r is { Rc: NotRunning, Reason.Length: > 0 })
@@ -249,7 +232,7 @@ internal sealed class ReloadHost(
                 [.. (r.Output ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries), $"{node}: {Describe(r)}"]);
         }
 
-        bad.AddRange(asked.Missing.Select(static n => $"node {n} does not respond"));
+        bad.AddRange(others.Missing.Select(static n => $"node {n} does not respond"));
         if (good.Count + bad.Count == 0)
         {
             return asked.Resource is null || asked.OnlyCommits ? new(ControlStatus.Ok)

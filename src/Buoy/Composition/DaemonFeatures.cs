@@ -79,12 +79,7 @@ internal sealed record DaemonFeatures(
         var alerts = new AlertHost(daemon, clocks, () => StatusSampler.Sample(daemon.Call));
         var removal = new RemovalHost(daemon);
         var relay = new ProbeRelay(loop, daemon.Engine.LocalNodeId, ServeRelayed, daemon.Send, daemon.Respond);
-        var reload = new ReloadHost(loop, daemon.Engine, daemon.Executor, daemon.Send, daemon.Respond,
-            sharing is null ? CannotCommit : sharing.Commit)
-        {
-            Resources = () => new Cib.CibResources(daemon.Controller.Cib),
-        };
-        Balancers.ReloadAsked = reload.ReloadUnasked;
+        var reload = new ReloadHost(daemon, Balancers, sharing is null ? CannotCommit : sharing.Commit);
         probes.TargetsChanged += Balancers.ShareProbes;
         sharing?.ClientEvidence = () => (probes.Reports, counted.All);
         protection.Disconnects.Requested += traffic.OnDisconnected;

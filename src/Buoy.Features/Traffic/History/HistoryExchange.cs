@@ -1,3 +1,4 @@
+using Buoy.Cluster.Parts;
 using Buoy.Linux;
 using Buoy.Replication;
 
@@ -26,7 +27,9 @@ internal sealed class HistoryExchange : IDisposable
     private readonly ReplicaHub _hub;
     private readonly HistoryWorker _worker;
     private readonly Dictionary<RecordGroup, uint> _wanted = [];
-    private readonly Dictionary<long, (HashSet<uint> Missing, Action Done)> _flushes = [];
+
+    /// <summary>Neither the request to flush nor its reply has a content.</summary>
+    private readonly NodeCalls<ValueTuple, ValueTuple> _flushes;
     private EventLoop.LoopTimer? _offer;
     private (RecordGroup Group, uint Node)? _asked;
     private bool _hasLearnt, _asksForOffers;
@@ -37,6 +40,7 @@ internal sealed class HistoryExchange : IDisposable
         _loop = loop;
         _hub = hub;
         _worker = worker;
+        _flushes = new(loop, (id, _) => RequestFlush(id));
         hub.Received += (node, frame) =>
         {
             if (frame.Scope == Scope && node != hub.Self)
@@ -60,10 +64,7 @@ internal sealed class HistoryExchange : IDisposable
     public void FlushAll(Action done)
     {
         long id = ((long)_hub.Self << 32) + ++_lastFlush;
-        _flushes[id] = ([.. _hub.Peers, _hub.Self], done);
-        Send(Flush, id);
-        FlushOwn(() => OnFlushed(_hub.Self, id));
-        _loop.Schedule(FlushWaitMs, () => EndFlush(id));
+        _flushes.Ask(id, default, [.. _hub.Peers, _hub.Self], FlushWaitMs, _ => done());
     }
 
     public void Dispose() => _offer?.Cancel();
@@ -165,7 +166,7 @@ internal sealed class HistoryExchange : IDisposable
                 FlushOwn(() => Send(Flushed, frame.Stamp));
                 break;
             case Flushed:
-                OnFlushed(node, frame.Stamp);
+                _flushes.OnReply(node, frame.Stamp, default);
                 break;
         }
     }
@@ -257,20 +258,10 @@ internal sealed class HistoryExchange : IDisposable
         });
     }
 
-    private void OnFlushed(uint node, long id)
+    private void RequestFlush(long id)
     {
-        if (_flushes.TryGetValue(id, out var flush) && flush.Missing.Remove(node) && flush.Missing.Count == 0)
-        {
-            EndFlush(id);
-        }
-    }
-
-    private void EndFlush(long id)
-    {
-        if (_flushes.Remove(id, out var flush))
-        {
-            flush.Done();
-        }
+        Send(Flush, id);
+        FlushOwn(() => _flushes.OnReply(_hub.Self, id, default));
     }
 
     private void Send(string key, long stamp, Action<BinaryWriter>? write = null)
