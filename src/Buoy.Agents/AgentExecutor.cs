@@ -29,6 +29,8 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     /// <inheritdoc/>
     public IEnumerable<(string Resource, string Text)> ForeignListeners => _haproxy.ForeignListeners;
 
+    public Balancer.IBalancerSupervision Balancers => _haproxy;
+
     /// <inheritdoc/>
     public bool HasBeenPassive(string resource, long ms) => _notify.HasBeenPassive(resource, ms);
 

@@ -24,10 +24,10 @@ public sealed class BalancerContext
     internal long? ClockBaseMs { get; private set; }
 
     /// <summary>
-    /// Returns the probes' flows, as the same object until they change. Returns null while they are unknown; a process
-    /// then keeps the ones it has.
+    /// The probes' flows, as the same object until they change. It is null while they are unknown; a process then keeps
+    /// the ones it has.
     /// </summary>
-    public Func<ProbeFlows?> Probes { get; set; } = static () => null;
+    public ProbeFlows? Probes { get; set; }
 
     public ReplicaHub Hub { get; } = new(Random.Shared.Next());
 
@@ -49,18 +49,18 @@ public sealed class BalancerContext
     public Balancer.Installations Installations { get; } = new();
 
     /// <summary>Null in a daemon that has no state directory. Its balancers then load the disk.</summary>
-    public Balancer.ServedTrees? Served { get; set; }
+    public Balancer.ServedTrees? Served { get; init; }
 
-    /// <summary>Called when <see cref="Setups"/> has got a further resource, which is at its probe.</summary>
-    public Action Added { get; set; } = static () => { };
+    /// <summary>Raised when <see cref="Setups"/> has got a further resource, which is at its probe.</summary>
+    public event Action? Added;
 
-    /// <summary>Called when a new process of a resource listens, and has left its list of loaded files.</summary>
-    public Action<string> Loaded { get; set; } = static _ => { };
+    /// <summary>Raised when a new process of a resource listens, and has left its list of loaded files.</summary>
+    public event Action<string>? Loaded;
 
     /// <summary>
-    /// Called with a resource's name, a number that is higher for each later process, and that process's counts.
+    /// Raised with a resource's name, a number that is higher for each later process, and that process's counts.
     /// </summary>
-    public Action<string, long, ReadOnlyMemory<byte>> Counted { get; set; } = static (_, _, _) => { };
+    public event Action<string, long, ReadOnlyMemory<byte>>? Counted;
 
     public IQuicConnections? Quic { get; set; }
 
@@ -70,28 +70,10 @@ public sealed class BalancerContext
     public string? QuicKey { get; init; }
 
     /// <summary>
-    /// Called when a balancer has received SIGUSR2, or when one that another program has started is taken over. Null
-    /// replaces the process without a commit.
+    /// Raised when a balancer has received SIGUSR2, or when one that another program has started is taken over. Without
+    /// a subscriber the process is replaced without a commit.
     /// </summary>
-    public Action<string>? ReloadAsked { get; set; }
-
-    /// <summary>
-    /// Passes a resource its parameters from the CIB. A passive node runs no operation that would deliver them.
-    /// </summary>
-    public Action<string, Balancer.BalancerTuning> Tune { get; set; } = static (_, _) => { };
-
-    /// <summary>Tells the agent that the CIB no longer has a resource.</summary>
-    public Action<string> Dismiss { get; set; } = static _ => { };
-
-    /// <summary>Returns the role of a resource's process on this node.</summary>
-    public Func<string, BalancerRole> RoleOf { get; set; } = static _ => BalancerRole.None;
-
-    /// <summary>
-    /// Returns whether a resource's process listens here, why its last start as a standby failed, and since when such
-    /// starts fail.
-    /// </summary>
-    public Func<string, (bool Listens, string? StandbyError, DateTimeOffset FailsSince)> StateOf { get; set; } =
-        static _ => default;
+    public event Action<string>? ReloadAsked;
 
     /// <summary>
     /// Returns the resource's name without its instance number. The instances of a clone share one journal and one set
@@ -105,9 +87,9 @@ public sealed class BalancerContext
 
     /// <summary>Returns warnings about what the clients of a resource's balancer would lose in a reload.</summary>
     /// <param name="output">The output of the configuration check of the new files.</param>
-    public List<string> ReloadLosses(string resource, IEnumerable<string> output)
+    public List<string> ReloadLosses(string resource, BalancerRole role, IEnumerable<string> output)
     {
-        if (RoleOf(resource) != BalancerRole.Started)
+        if (role != BalancerRole.Started)
         {
             return [];
         }
@@ -138,6 +120,18 @@ public sealed class BalancerContext
     /// <summary>Sends <see cref="Probes"/> to each process whose copy is out of date.</summary>
     public void ShareProbes() => ProbesChanged?.Invoke();
 
+    internal void OnLoaded(string resource) => Loaded?.Invoke(resource);
+
+    internal void OnCounted(string resource, long process, ReadOnlyMemory<byte> counts) =>
+        Counted?.Invoke(resource, process, counts);
+
+    /// <summary>Returns false if nobody takes the reload.</summary>
+    internal bool TryAskForReload(string resource)
+    {
+        ReloadAsked?.Invoke(resource);
+        return ReloadAsked is not null;
+    }
+
     /// <param name="setup">Null if another program runs the resource.</param>
     internal void SetSetup(string resource, BalancerSetup? setup)
     {
@@ -153,7 +147,7 @@ public sealed class BalancerContext
         _withOtherProgram.Remove(resource);
         if (isNew)
         {
-            Added();
+            Added?.Invoke();
         }
     }
 }

@@ -286,6 +286,6 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             WriteList(resource, PathOf(resource, LoadedSuffix), []);
         }
 
-        loop.Post(() => options.Balancers?.Loaded(resource));
+        loop.Post(() => options.Balancers?.OnLoaded(resource));
     }
 }

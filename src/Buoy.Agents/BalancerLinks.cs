@@ -256,7 +256,7 @@ internal sealed class BalancerLinks : IDisposable
 
     private void SendProbes(Link? link)
     {
-        if (link is { IsAwaited: false } && _shared.Probes() is { } probes && probes != link.Probes)
+        if (link is { IsAwaited: false } && _shared.Probes is { } probes && probes != link.Probes)
         {
             link.Probes = probes;
             link.Frames.Send(probes.ToFrame());
@@ -291,7 +291,7 @@ internal sealed class BalancerLinks : IDisposable
         if (frame.Kind == FrameKind.Counts)
         {
             link.Counts = true;
-            _shared.Counted(_resource, link.Serial, frame.Body);
+            _shared.OnCounted(_resource, link.Serial, frame.Body);
             return;
         }
 

@@ -10,7 +10,7 @@ namespace Buoy.Agents;
 /// The built-in agent ocf:heartbeat:haproxy. It runs Buoy's balancer as a child of this process, or a real HAProxy if
 /// <c>binpath</c> is set. A <see cref="BalancerSupervisor"/> owns each resource's processes.
 /// </summary>
-internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddressBalancers
+internal sealed class HaproxyAgent : IAgent, IDisposable, IBalancerSupervision, Network.Floating.IAddressBalancers
 {
     private readonly EventLoop _loop;
     private readonly AgentExecutorOptions _options;
@@ -33,19 +33,6 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         {
             IsInstalling = resource => _options.Balancers?.Installations.IsUnderWay(resource) == true,
             LoadsDisk = resource => TreeOf(resource) is null,
-        };
-        _options.Balancers?.Tune = (resource, tuning) => SupervisorOf(resource).Tune(tuning);
-        _options.Balancers?.Dismiss = resource => SupervisorOf(resource).Dismiss();
-        _options.Balancers?.StateOf = resource =>
-        {
-            var supervisor = SupervisorOf(resource);
-            return (supervisor.HasProcess, supervisor.StandbyError, supervisor.FailsSince);
-        };
-        _options.Balancers?.RoleOf = resource => SupervisorOf(resource) switch
-        {
-            { Started: not null } => BalancerRole.Started,
-            { Obstacle: null } => BalancerRole.Passive,
-            _ => BalancerRole.None,
         };
         if (_options.Addresses is { } node)
         {
@@ -83,6 +70,23 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             return null;
         }
     }
+
+    public BalancerRole RoleOf(string resource) => SupervisorOf(resource) switch
+    {
+        { Started: not null } => BalancerRole.Started,
+        { Obstacle: null } => BalancerRole.Passive,
+        _ => BalancerRole.None,
+    };
+
+    public (bool Listens, string? StandbyError, DateTimeOffset FailsSince) StateOf(string resource)
+    {
+        var supervisor = SupervisorOf(resource);
+        return (supervisor.HasProcess, supervisor.StandbyError, supervisor.FailsSince);
+    }
+
+    public void Tune(string resource, BalancerTuning tuning) => SupervisorOf(resource).Tune(tuning);
+
+    public void Dismiss(string resource) => SupervisorOf(resource).Dismiss();
 
     public string? Obstacle(string resource) => SupervisorOf(resource).Obstacle;
 
@@ -213,9 +217,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
 
     private void AskForReload(string resource, bool isByOperator)
     {
-        if (TreeOf(resource) is not null && _options.Balancers?.ReloadAsked is { } commit)
+        if (TreeOf(resource) is not null && _options.Balancers?.TryAskForReload(resource) == true)
         {
-            commit(resource);
             return;
         }
 
@@ -309,7 +312,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         {
             string[] lines = output.Split('\n');
             string warnings = string.Join('\n', ReloadWarnings.OfCheck(lines)
-                .Concat(_options.Balancers?.ReloadLosses(request.ResourceId, lines) ?? []));
+                .Concat(_options.Balancers?.ReloadLosses(request.ResourceId, RoleOf(request.ResourceId), lines) ?? []));
             void End(Outcome outcome) => end(outcome with { Output = warnings });
             if (supervisor.Started is not { } former)
             {

@@ -48,7 +48,6 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly DaemonServices _services;
     private readonly GuardHost? _guard;
     private readonly PartList _parts;
-    private readonly DaemonContext _context;
     private readonly InProcessClient _inProcess;
     private readonly DaemonCore _core;
     private readonly RunDirectoryKeeper _directory;
@@ -120,17 +119,17 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             OnRequest,
             id => Feed(new ControlClientGone(id)), text => Log.Control(_log, text));
         _inProcess = new InProcessClient(loop, _control);
-        _context = new DaemonContext
+        var context = new DaemonContext
         {
             Loop = loop, Engine = engine, Executor = executor, Controller = _controller, Logger = _log,
             Addresses = options.Addresses, StateDirectory = state, RunDirectory = options.RunDirectory,
             Send = _core.Send, Respond = _control.Respond, Call = _inProcess.Call,
             NameOf = id => NameOf(id, null), ReportedAddresses = () => _guard?.NodeAddresses ?? [],
         };
-        _services = new DaemonServices(_context, options.ConfigurationKeys, ExitImmediately);
-        _guard = options.Addresses is null ? null : new GuardHost(_context, _core.Macs, OnAddressFileProblem);
+        _services = new DaemonServices(context, options.ConfigurationKeys, ExitImmediately);
+        _guard = options.Addresses is null ? null : new GuardHost(context, _core.Macs, OnAddressFileProblem);
         _parts = new PartList(loop);
-        _parts.Add([_guard, _faults, _services, .. options.Parts(_context)]);
+        _parts.Add([_guard, _faults, _services, .. options.Parts(context)]);
         _directory = new RunDirectoryKeeper(loop, options.RunDirectory,
             () => _control.IsReachable && _services.IsReachable, RestoreRunDirectory, text => Log.Control(_log, text));
     }
@@ -148,7 +147,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
     }
 
-    bool IDaemonHost.IsApplyPending(string balancer) => _context.LacksFiles(balancer);
+    bool IDaemonHost.IsApplyPending(string balancer) => _parts.LacksFiles(balancer);
 
     void IDaemonHost.OnAssertionFailed(string text) => _faults.Note("assertion", text);
 

@@ -45,9 +45,4 @@ public sealed class DaemonContext
 
     /// <summary>Returns the addresses that the other nodes reported last, also those of absent nodes.</summary>
     public required Func<IEnumerable<IPAddress>> ReportedAddresses { get; init; }
-
-    /// <summary>
-    /// Whether this node has yet to install the files of that balancer. A floating IP does not return here meanwhile.
-    /// </summary>
-    public Func<string, bool> LacksFiles { get; set; } = static _ => false;
 }

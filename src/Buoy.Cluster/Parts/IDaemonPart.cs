@@ -60,6 +60,11 @@ public interface IDaemonPart
     /// </summary>
     bool Serve(long id, ControlRequest request) => false;
 
+    /// <summary>
+    /// Whether this node has yet to install the files of that balancer. A floating IP does not return here meanwhile.
+    /// </summary>
+    bool LacksFiles(string balancer) => false;
+
     /// <summary>Adds to the controller's response to a request that no part has taken.</summary>
     ControlResponse Amend(long id, ControlResponse response) => response;
 

@@ -60,6 +60,8 @@ internal sealed class PartList(EventLoop loop) : IDisposable
     /// <summary>Returns whether a part has taken the request.</summary>
     public bool Serve(long id, ControlRequest request) => _parts.Exists(part => part.Serve(id, request));
 
+    public bool LacksFiles(string balancer) => _parts.Exists(part => part.LacksFiles(balancer));
+
     public ControlResponse Amend(long id, ControlResponse response) =>
         _parts.Aggregate(response, (amended, part) => part.Amend(id, amended));
 

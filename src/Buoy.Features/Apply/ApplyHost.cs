@@ -171,7 +171,7 @@ internal sealed class ApplyHost
 
     /// <summary>A standby that is still loading has written no list either.</summary>
     public bool MayAwaitFirstTree(BalancerSetup setup) => AwaitsFirstTree(setup)
-        || (_log.Head is null && HasActiveNode() && !_services.Context.StateOf(setup.Resource).Listens);
+        || (_log.Head is null && HasActiveNode() && !_services.Agent.StateOf(setup.Resource).Listens);
 
     /// <summary>Makes a revision of the resource's earlier name its head.</summary>
     public void Adopt(Revision revision)

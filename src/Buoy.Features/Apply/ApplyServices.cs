@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Buoy.Agents;
+using Buoy.Agents.Balancer;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Features.Apply.Trees;
 using Buoy.Features.Floor;
@@ -10,8 +11,8 @@ namespace Buoy.Features.Apply;
 
 /// <summary>The parts of the daemon that the commits and revisions of all resources work with.</summary>
 internal sealed record ApplyServices(
-    EventLoop Loop, BalancerContext Context, ClusterJournal Journal, FileWorker Worker, FileStore Store,
-    FileExchange Exchange)
+    EventLoop Loop, BalancerContext Context, IBalancerSupervision Agent, ClusterJournal Journal, FileWorker Worker,
+    FileStore Store, FileExchange Exchange)
 {
     private readonly ConcurrentDictionary<string, DiskNotes> _notes = [];
     private readonly Dictionary<string, CommitLog> _logs = [];
@@ -48,7 +49,7 @@ internal sealed record ApplyServices(
     /// <summary>The ids of the online nodes that share their files.</summary>
     public IEnumerable<uint> Online => Hub.Peers.Append(Hub.Self).Order();
 
-    public bool IsStarted(BalancerSetup setup) => Context.RoleOf(setup.Resource) == BalancerRole.Started;
+    public bool IsStarted(BalancerSetup setup) => Agent.RoleOf(setup.Resource) == BalancerRole.Started;
 
     public CommitLog LogOf(string name) => _logs.GetValueOrDefault(name) ?? (_logs[name] = new(Journal, name, NameOf));
 

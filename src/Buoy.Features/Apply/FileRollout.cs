@@ -199,7 +199,7 @@ internal sealed class FileRollout(ApplyServices services, IAgentExecutor executo
             return false;
         }
 
-        var state = services.Context.StateOf(job.Setup.Resource);
+        var state = services.Agent.StateOf(job.Setup.Resource);
         bool isChanged = before is not null && tree.Files.ChangedSince(before.Files).Any();
         if (!state.Listens)
         {

@@ -255,7 +255,7 @@ internal sealed class FileSteps(ApplyServices services, DaemonContext daemon, IA
         var log = services.LogOf(setup.Name);
         bool isSettled = log.ResultOf(services.Hub.Self) is { Error: null };
         _checked.Remove(setup.Name, out var draft);
-        own = own with { StandbyError = _context.StateOf(setup.Resource).StandbyError };
+        own = own with { StandbyError = services.Agent.StateOf(setup.Resource).StandbyError };
         services.Worker.RunOrGiveUp(() =>
         {
             var builder = newBuilder();
@@ -285,13 +285,14 @@ internal sealed class FileSteps(ApplyServices services, DaemonContext daemon, IA
             return staged;
         }
 
+        var role = services.Agent.RoleOf(setup.Resource);
         var running = services.IsStarted(setup) ? _context.Processes.GetValueOrDefault(setup.Name)?.Inventory : null;
         long now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var renewals = CertificateWarnings.Renewals(running, output, now);
         return staged with
         {
             LostCertificates = CertificateWarnings.Losses(running, output, now, retired),
-            Warnings = [.. staged.Warnings!, .. _context.ReloadLosses(setup.Resource, output)],
+            Warnings = [.. staged.Warnings!, .. _context.ReloadLosses(setup.Resource, role, output)],
             Renewals = [.. renewals.Select(static renewal => new CertificateRenewal(renewal.File, renewal.NotAfter))],
         };
     }

@@ -20,7 +20,7 @@ internal sealed class OtherPrograms(ApplyServices services)
         }
 
         var others = services.Context.WithOtherProgram;
-        foreach (string resource in others.Where(r => services.Context.RoleOf(r) == BalancerRole.Started))
+        foreach (string resource in others.Where(r => services.Agent.RoleOf(r) == BalancerRole.Started))
         {
             Lapse(services.LogOf(BalancerContext.NameOf(resource)));
         }

@@ -57,7 +57,7 @@ internal sealed class ReloadHost : IDaemonPart
         _daemon = daemon;
         _commit = commit;
         _calls = new(daemon.Loop, (_, request) => Send(request)) { TakesAnyReply = true };
-        balancers.ReloadAsked = ReloadUnasked;
+        balancers.ReloadAsked += ReloadUnasked;
     }
 
     /// <param name="OnlyCommits">A restart follows, so it does not matter whether any node knows the resource.</param>

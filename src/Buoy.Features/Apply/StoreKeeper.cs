@@ -71,7 +71,7 @@ internal sealed class StoreKeeper(ApplyServices services, Func<string, ApplyHost
         foreach (var gone in services.Context.Setups.Where(setup => !current.Resources.Contains(setup.Name)))
         {
             gone.Copies.Clear();
-            services.Context.Dismiss(gone.Resource);
+            services.Agent.Dismiss(gone.Resource);
         }
     }
 

@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Agents.Balancer;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
@@ -25,6 +26,7 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
     private readonly BalancerContext _balancers;
+    private readonly IBalancerSupervision _agent;
     private readonly Func<MachineDiagnostics?> _inspectMachine;
     private readonly ChangeWarnings _changes;
     private readonly FileWorker _worker;
@@ -40,8 +42,8 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
 
     /// <param name="inspectMachine">Finds what the next boot would run into. It may wait for the disk.</param>
     public EvidenceHost(
-        DaemonContext daemon, BalancerContext balancers, Func<MachineDiagnostics?> inspectMachine,
-        ScriptReader readScript)
+        DaemonContext daemon, BalancerContext balancers, IBalancerSupervision agent,
+        Func<MachineDiagnostics?> inspectMachine, ScriptReader readScript)
     {
         _loop = daemon.Loop;
         _engine = daemon.Engine;
@@ -49,6 +51,7 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
         _reports = new(_engine.LocalNodeId, new(RingMessageKind.Evidence, ControlJson.Default.NodeDiagnostics),
             daemon.Send, () => _controller.HasAgreed);
         _balancers = balancers;
+        _agent = agent;
         _inspectMachine = inspectMachine;
         _worker = new FileWorker(_loop);
         _checks = new CheckSurvey(readScript);
@@ -109,7 +112,7 @@ internal sealed class EvidenceHost : IDaemonPart, IDisposable
         string node = _engine.LocalNodeName;
         var balancers = (
             from setup in _balancers.Setups
-            group _balancers.StateOf(setup.Resource) by setup.Name into instances
+            group _agent.StateOf(setup.Resource) by setup.Name into instances
             let state = instances.MaxBy(static s => s.Listens)
             select (State: new BalancerDiagnostics(instances.Key, state.Listens, state.StandbyError),
                 _balancers.Processes.GetValueOrDefault(instances.Key)?.Inventory)).ToList();

@@ -19,11 +19,9 @@ internal sealed class HoldHost : IDaemonPart
     private readonly DaemonContext _daemon;
     private readonly ReplicaHub _hub;
     private readonly ClockHost _clock;
+    private readonly PausedSites _sites;
     private readonly BlockList _blocks = new();
     private readonly SortedDictionary<string, SitePause> _pauses = new(StringComparer.Ordinal);
-
-    /// <summary>A copy of the pauses for other threads.</summary>
-    private volatile PausedSite[] _sites = [];
 
     /// <summary>The report is read several times a second, and its list takes a pass over all blocks.</summary>
     private (List<BlockedNetwork> Blocks, int Count)? _latest;
@@ -35,13 +33,14 @@ internal sealed class HoldHost : IDaemonPart
     private readonly Dictionary<string, long> _unsettledPauses = [];
 
     /// <param name="hub">Its journal must have been read from the disk.</param>
-    public HoldHost(DaemonContext daemon, ReplicaHub hub, ClockHost clock)
+    public HoldHost(DaemonContext daemon, ReplicaHub hub, ClockHost clock, PausedSites sites)
     {
         _clock = clock;
         clock.Jumped += MoveEnds;
         clock.Ticked += ForgetSettled;
         _daemon = daemon;
         _hub = hub;
+        _sites = sites;
         ClientHolds.EntriesIn(hub).ToList().ForEach(Take);
         hub.Received += (_, frame) =>
         {
@@ -56,11 +55,6 @@ internal sealed class HoldHost : IDaemonPart
 
     private Journal Stored => _hub[ReplicaHub.ClusterScope];
 
-    private List<PausedSite> Paused => [.. _sites.Where(site => !(site.Until <= _clock.Time))];
-
-    /// <summary>Any thread may call it.</summary>
-    public bool Pauses(Probe probe) => _sites.Length > 0 && new HoldsReport(Paused, 0, []).Pauses(probe);
-
     public MembershipReport Report(MembershipReport report)
     {
         long now = Now;
@@ -72,7 +66,7 @@ internal sealed class HoldHost : IDaemonPart
             _latest = latest;
         }
 
-        return report with { Holds = new(Paused, count, latest.Blocks) };
+        return report with { Holds = new(_sites.InForce, count, latest.Blocks) };
     }
 
     public bool Serve(long id, ControlRequest request)
@@ -131,7 +125,7 @@ internal sealed class HoldHost : IDaemonPart
             _pauses[entry.Key] = pause;
         }
 
-        _sites = [.. _pauses.Values.Select(Describe)];
+        _sites.Replace(_pauses.Values.Select(Describe));
     }
 
     /// <summary>What was to last an hour still does so, although the clock has jumped since the command.</summary>
@@ -192,7 +186,7 @@ internal sealed class HoldHost : IDaemonPart
 
     private SitePause Pause(string name, ControlRequest request)
     {
-        if (Paused.Count(site => site.Name != name) >= SitePause.MaxPauses)
+        if (_sites.InForce.Count(site => site.Name != name) >= SitePause.MaxPauses)
         {
             throw new FormatException($"at most {SitePause.MaxPauses} sites can be paused");
         }

@@ -29,9 +29,10 @@ internal sealed partial class HoldJson : JsonSerializerContext;
 
 /// <summary>Answers the commands' questions about this node, which come through the relay.</summary>
 /// <param name="recent">Returns what this node's clients have got in the last minutes.</param>
+/// <param name="awaitSave">Ends when the holds are stored, with the reason if they cannot be.</param>
 internal sealed class HoldSurvey(
     BalancerContext balancers, string runDirectory, Func<IEnumerable<ClientResult>> recent,
-    Func<IEnumerable<IPAddress>> nodeAddresses)
+    Func<IEnumerable<IPAddress>> nodeAddresses, Func<Task<string?>> awaitSave)
 {
     /// <summary>Networks follow the first, and a site's name follows the second.</summary>
     public const string Reach = "block-reach", Backends = "site-backends", Obeys = "obeys-holds";
@@ -43,9 +44,6 @@ internal sealed class HoldSurvey(
     public const string Stored = "holds-stored";
 
     private const int SampleMs = 2000, RecentSeconds = 600;
-
-    /// <summary>Ends when the holds are stored, with the reason if they cannot be.</summary>
-    public Func<Task<string?>> AwaitSave { get; init; } = static () => Task.FromResult<string?>(null);
 
     /// <summary>Returns null if the request is not for this part. Called on the daemon's loop.</summary>
     public Task<string>? Serve(string request)
@@ -110,7 +108,7 @@ internal sealed class HoldSurvey(
             ShareOf(announced.Select(ClientNetwork.NumberOf)));
     }
 
-    private async Task<string> DescribeSave() => NodeRequests.Done + await AwaitSave().ConfigureAwait(false);
+    private async Task<string> DescribeSave() => NodeRequests.Done + await awaitSave().ConfigureAwait(false);
 
     private List<SampledRequest> Sample(int seconds = RecentSeconds)
     {

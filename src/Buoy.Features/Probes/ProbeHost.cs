@@ -1,11 +1,13 @@
 using System.Net;
 using System.Text.Json;
+using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Parts;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
+using Buoy.Replication;
 using Buoy.Service;
 using Microsoft.Extensions.Logging;
 
@@ -15,8 +17,12 @@ namespace Buoy.Features.Probes;
 /// Runs this node's probes, sends their results when they change, and keeps those of every member. Only the tools read
 /// the results, so a failed probe never moves a resource.
 /// </summary>
+/// <param name="balancers">Gets the probes' flows, which do not count as clients.</param>
+/// <param name="nodeAddresses">They are known as sources even before a node has sent a probe.</param>
+/// <param name="isPaused">Whether a probe's site is paused. It then has no result. Any thread may ask.</param>
 internal sealed class ProbeHost(
-    EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log)
+    EventLoop loop, uint self, ClusterController controller, Action<byte[]> send, ILogger log,
+    BalancerContext balancers, Func<IEnumerable<IPAddress>> nodeAddresses, Predicate<Probe> isPaused)
     : IDaemonPart, IDisposable
 {
     private const string Part = "probes";
@@ -33,28 +39,13 @@ internal sealed class ProbeHost(
     private readonly List<Probe> _trials = [];
     private readonly ProbeGate _gate = new();
     private readonly Lock _posting = new();
+    private HashSet<IPEndPoint> _targets = [];
+    private HashSet<string> _hosts = [];
     private EventLoop.LoopTimer? _timer;
     private CibVersion? _version;
     private bool _isDisposed;
 
-    public event Action? TargetsChanged;
-
     public IEnumerable<NodeProbes> Reports => _reports.ByNode.Values.Append(Own);
-
-    /// <summary>The floating IP and port of each probe.</summary>
-    public IReadOnlySet<IPEndPoint> Targets { get; private set; } = new HashSet<IPEndPoint>();
-
-    /// <summary>The host name of each probe.</summary>
-    public IReadOnlySet<string> Hosts { get; private set; } = new HashSet<string>();
-
-    /// <summary>The addresses from which any node's probes may come.</summary>
-    public IReadOnlySet<IPAddress> Sources { get; private set; } = new HashSet<IPAddress>();
-
-    /// <summary>Returns the nodes' addresses, which are known as sources even before a node has sent a probe.</summary>
-    public required Func<IEnumerable<IPAddress>> NodeAddresses { private get; init; }
-
-    /// <summary>Whether a probe's site is paused. It then has no result. Any thread may ask.</summary>
-    public Predicate<Probe> IsPaused { private get; init; } = static _ => false;
 
     private NodeProbes Own => new(controller.NodeName,
         [.. _watches.Values.Select(static watch => watch.Report).OfType<ProbeReport>()], [.. _ownSources]);
@@ -66,6 +57,7 @@ internal sealed class ProbeHost(
     public void OnView(ClusterView view)
     {
         _reports.OnView(view);
+        balancers.Probes ??= ProbeFlows.None;
         _timer ??= loop.ScheduleAligned(TickMs, Tick);
     }
 
@@ -73,7 +65,7 @@ internal sealed class ProbeHost(
     {
         if (_reports.OnMessage(sender, message) is not null)
         {
-            UpdateSources();
+            UpdateFlows();
         }
     }
 
@@ -120,7 +112,7 @@ internal sealed class ProbeHost(
         loop.Contain(Part, () =>
         {
             SyncWithCib();
-            var paused = _watches.Keys.Where(probe => IsPaused(probe)).ToList();
+            var paused = _watches.Keys.Where(probe => isPaused(probe)).ToList();
             paused.ForEach(Forget);
             var due = _watches.Where(static entry => entry.Value.DueAt < EventLoop.Now + (TickMs / 2))
                 .ExceptBy(paused, static entry => entry.Key);
@@ -178,14 +170,14 @@ internal sealed class ProbeHost(
             _watches[probe].OnClusterChanged();
         }
 
-        var earlier = Targets;
-        Targets = stored.Concat(_trials).Select(static probe => probe.Target).ToHashSet();
-        Hosts = stored.Where(static probe => !probe.OnlyConnects).Select(static probe => new Uri(probe.Url).IdnHost)
+        var earlier = _targets;
+        _targets = stored.Concat(_trials).Select(static probe => probe.Target).ToHashSet();
+        _hosts = stored.Where(static probe => !probe.OnlyConnects).Select(static probe => new Uri(probe.Url).IdnHost)
             .ToHashSet();
-        UpdateSources();
-        if (!earlier.SetEquals(Targets))
+        UpdateFlows();
+        if (!earlier.SetEquals(_targets))
         {
-            TargetsChanged?.Invoke();
+            balancers.ShareProbes();
         }
     }
 
@@ -201,20 +193,31 @@ internal sealed class ProbeHost(
         return stored.FindAll(probe => model.WithAddress(probe.Address).Any(ip => !probe.IsLocal || IsHere(ip)));
     }
 
-    private void UpdateSources()
+    /// <summary>A process gets the flows again only if they are another object.</summary>
+    private void UpdateFlows()
     {
-        if (Targets.Count == 0)
+        var sources = Sources();
+        bool isSame = balancers.Probes is { } known && known.Targets.SetEquals(_targets)
+            && known.Sources.SetEquals(sources) && known.Hosts.SetEquals(_hosts);
+        if (!isSame)
         {
-            Sources = new HashSet<IPAddress>();
-            return;
+            balancers.Probes = new(_targets, sources) { Hosts = _hosts };
+        }
+    }
+
+    /// <summary>Returns the addresses from which any node's probes may come.</summary>
+    private HashSet<IPAddress> Sources()
+    {
+        if (_targets.Count == 0)
+        {
+            return [];
         }
 
-        HashSet<IPAddress> sources =
+        return
         [
-            .. NodeAddresses(), .. Targets.Select(static target => target.Address),
+            .. nodeAddresses(), .. _targets.Select(static target => target.Address),
             .. Reports.SelectMany(static node => node.Sources).Select(IPAddress.Parse),
         ];
-        Sources = sources;
     }
 
     /// <summary>
@@ -226,11 +229,11 @@ internal sealed class ProbeHost(
         long seconds = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var watch = _watches.GetValueOrDefault(probe);
         watch?.OnBegin();
-        bool wasPaused = IsPaused(probe);
+        bool wasPaused = isPaused(probe);
         var result = await ProbeClient.Send(probe, requests, source => Post(() => AddSource(source)), _gate);
 
         // A pause may have begun after a commit's judge has chosen its probes.
-        if (!result.Passed && (wasPaused || IsPaused(probe)))
+        if (!result.Passed && (wasPaused || isPaused(probe)))
         {
             Post(() => watch?.OnSkipped());
             return new(false, "the page of its site's pause") { IsOwnFault = true };
@@ -271,7 +274,7 @@ internal sealed class ProbeHost(
         if (_ownSources.Count < MaxSources && _ownSources.Add($"{source}"))
         {
             _reports.MarkChanged();
-            UpdateSources();
+            UpdateFlows();
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Collections.ObjectModel;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -18,9 +17,10 @@ using Buoy.Service;
 namespace Buoy.Features.Traffic;
 
 /// <summary>Measures the clients of this node's floating IPs, and publishes what they get.</summary>
+/// <param name="pollFailing">Returns what fails a part of this node's clients. It is called once a second.</param>
 internal sealed class TrafficHost(
     EventLoop loop, AddressNode node, BalancerContext balancers, ClusterController controller, TrafficReports published,
-    Action<string> problem) : IDaemonPart, IDisposable
+    Func<List<FailingTraffic>> pollFailing, Action<string> problem) : IDaemonPart, IDisposable
 {
     /// <summary>
     /// A change of state is sent at once. Changed counters alone wait for NumbersMs, because each message wakes the
@@ -38,21 +38,6 @@ internal sealed class TrafficHost(
     private HashSet<IPAddress> _sampled = [];
     private (string States, long Numbers, long At) _sent = ("", 0, 0);
     private EventLoop.LoopTimer? _timer;
-    private ProbeFlows _probes = ProbeFlows.None;
-
-    /// <summary>The floating IP and port of each probe.</summary>
-    public Func<IReadOnlySet<IPEndPoint>> Probed { get; set; } = static () => ReadOnlySet<IPEndPoint>.Empty;
-
-    /// <summary>
-    /// The source addresses of all nodes' probes. Their connections to <see cref="Probed"/> are not counted as clients.
-    /// </summary>
-    public Func<IReadOnlySet<IPAddress>> ProbeSources { get; set; } = static () => ReadOnlySet<IPAddress>.Empty;
-
-    /// <summary>The host names that the probes ask for.</summary>
-    public Func<IReadOnlySet<string>> ProbeHosts { get; init; } = static () => ReadOnlySet<string>.Empty;
-
-    /// <summary>What fails a part of this node's clients. It is called once a second.</summary>
-    public Func<List<FailingTraffic>> Failing { get; set; } = static () => [];
 
     public RingMessageKind? Kind => RingMessageKind.Traffic;
 
@@ -61,7 +46,6 @@ internal sealed class TrafficHost(
     public void OnView(ClusterView view)
     {
         _reports.OnView(view);
-        balancers.Probes = CurrentProbes;
         _timer ??= loop.ScheduleAligned(PollMs, Poll);
     }
 
@@ -136,20 +120,6 @@ internal sealed class TrafficHost(
         _verdicts.Clear();
     }
 
-    private ProbeFlows CurrentProbes()
-    {
-        var targets = Probed();
-        var sources = ProbeSources();
-        var hosts = ProbeHosts();
-        bool hasSameFlows = _probes.Targets.SetEquals(targets) && _probes.Sources.SetEquals(sources);
-        if (!hasSameFlows || !_probes.Hosts.SetEquals(hosts))
-        {
-            _probes = new(targets, sources) { Hosts = hosts };
-        }
-
-        return _probes;
-    }
-
     private void Count()
     {
         balancers.ShareProbes();
@@ -170,7 +140,7 @@ internal sealed class TrafficHost(
         }
 
         List<TrafficReport> all = [.. reports.Values];
-        if (Failing() is [_, ..] failing && all.Count > 0)
+        if (pollFailing() is [_, ..] failing && all.Count > 0)
         {
             all[0] = all[0] with { Failing = failing };
         }
@@ -268,13 +238,14 @@ internal sealed class TrafficHost(
 
     private bool IsClient(IPAddress to, Network.Guard.FlowKey flow)
     {
-        if (_banned.Count == 0 && _probes.Targets.Count == 0)
+        var probes = balancers.Probes ?? ProbeFlows.None;
+        if (_banned.Count == 0 && probes.Targets.Count == 0)
         {
             return true;
         }
 
         var source = flow.Address(to.AddressFamily == AddressFamily.InterNetwork);
-        return !_banned.Any(network => network.Contains(source)) && !_probes.Contains(source, new(to, flow.Port));
+        return !_banned.Any(network => network.Contains(source)) && !probes.Contains(source, new(to, flow.Port));
     }
 
     private void Judge(string resource, MoveProbation trial, TrafficReport? here, List<NodeImpairment> impairments)

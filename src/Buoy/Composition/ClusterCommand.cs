@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Agents;
+using Buoy.Agents.Balancer;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
 using Buoy.Cluster.Logging;
@@ -132,7 +133,10 @@ internal static class ClusterCommand
         var addresses = new Network.Floating.AddressNode();
         using var network = new Network.NetworkStack();
         var splice = new SpliceContext { IsOff = IsSpliceOff(logger) };
-        var balancers = new BalancerContext { QuicKey = QuicKey(config, authkey) };
+        var balancers = new BalancerContext
+        {
+            QuicKey = QuicKey(config, authkey), Served = ServedTrees.In(Path.GetFullPath(ThisProgram.StateDirectory)),
+        };
         var features = new DaemonFeatures(splice, balancers,
             Writable: [Path.GetFullPath(path), .. ApplyDirectories.Split(':').Where(Path.IsPathRooted)],
             InspectMachine: ControlPaths.IsPod

@@ -1,5 +1,4 @@
 using Buoy.Agents;
-using Buoy.Agents.Balancer;
 using Buoy.Cluster.Addresses;
 using Buoy.Cluster.Logging;
 using Buoy.Cluster.Parts;
@@ -40,48 +39,39 @@ internal sealed record DaemonFeatures(
     public IEnumerable<IDaemonPart?> Create(DaemonContext daemon)
     {
         var loop = daemon.Loop;
+        var agent = ((AgentExecutor)daemon.Executor).Balancers;
         var protection = new SpliceHost(daemon, Splice);
         var acme = loop.Try(FaultReport.Acme, () => new AcmeHost(daemon));
         var quic = loop.Try(FaultReport.Quic, () => new QuicHost(daemon));
         Balancers.Quic = quic?.Links;
         var replica = new ReplicaHost(loop, daemon.Engine, Balancers.Hub, daemon.Send);
-        Balancers.Served = ServedTrees.In(daemon.StateDirectory);
-        var sharing = loop.Try(FaultReport.Files,
-            () => new SharingHost(daemon, Balancers, new DaemonTrials(daemon.Call), Writable, Pod.GetsFilesAtStart));
 
         // The balancers get a new time before the ends that move with it.
         var clocks = new ClockHost(daemon);
         clocks.Jumped += _ => Balancers.ShareClock(clocks.Current.BaseMs);
         clocks.Ticked += clock => Balancers.ShareClock(clock.BaseMs);
+        var paused = new PausedSites(clocks);
+        var nodeAddresses = new NodeAddresses(daemon.Engine, daemon.ReportedAddresses);
+        var probes = new ProbeHost(loop, daemon.Engine.LocalNodeId, daemon.Controller, daemon.Send, daemon.Logger,
+            Balancers, nodeAddresses.All, paused.Pauses);
+        var counted = new TrafficReports(daemon.Controller, daemon.Send);
+        var sharing = loop.Try(FaultReport.Files, () => new SharingHost(
+            daemon, Balancers, agent, probes, counted, new DaemonTrials(daemon.Call), Writable, Pod.GetsFilesAtStart));
 
         // Only the sharing reads the journal from the disk, and writes it there.
-        var holds = sharing is null ? null : new HoldHost(daemon, Balancers.Hub, clocks);
-        var nodeAddresses = new NodeAddresses(daemon.Engine, daemon.ReportedAddresses);
-        var probes = new ProbeHost(loop, daemon.Engine.LocalNodeId, daemon.Controller, daemon.Send, daemon.Logger)
-        {
-            NodeAddresses = nodeAddresses.All, IsPaused = probe => holds?.Pauses(probe) == true,
-        };
-        var counted = new TrafficReports(daemon.Controller, daemon.Send);
-        var traffic = new TrafficHost(
-            loop, daemon.Addresses!, Balancers, daemon.Controller, counted, text => Log.Guard(daemon.Logger, text))
-        {
-            Probed = () => probes.Targets, ProbeSources = () => probes.Sources, ProbeHosts = () => probes.Hosts,
-        };
+        var holds = sharing is null ? null : new HoldHost(daemon, Balancers.Hub, clocks, paused);
         var history = new HistoryHost(daemon, Balancers.Hub, () => counted.Serving, () => Balancers.Setups.Count > 0);
         var clients = new ClientHost(daemon, history, resource => sharing?.IsGoingBack(resource) == true);
-        var survey = new HoldSurvey(Balancers, daemon.RunDirectory, clients.Recent, nodeAddresses.All)
-        {
-            AwaitSave = () => sharing?.AwaitSave() ?? Task.FromResult<string?>(null),
-        };
-        Balancers.Counted = clients.OnCounts;
-        traffic.Failing = clients.Failing;
-        var evidence = new EvidenceHost(daemon, Balancers, InspectMachine, ScriptFiles.TryText);
+        var traffic = new TrafficHost(loop, daemon.Addresses!, Balancers, daemon.Controller, counted, clients.Failing,
+            text => Log.Guard(daemon.Logger, text));
+        var survey = new HoldSurvey(Balancers, daemon.RunDirectory, clients.Recent, nodeAddresses.All,
+            () => sharing?.AwaitSave() ?? Task.FromResult<string?>(null));
+        var evidence = new EvidenceHost(daemon, Balancers, agent, InspectMachine, ScriptFiles.TryText);
         var alerts = new AlertHost(daemon, clocks, () => StatusSampler.Sample(daemon.Call));
         var removal = new RemovalHost(daemon);
         var relay = new ProbeRelay(loop, daemon.Engine.LocalNodeId, ServeRelayed, daemon.Send, daemon.Respond);
         var reload = new ReloadHost(daemon, Balancers, sharing is null ? CannotCommit : sharing.Commit);
-        probes.TargetsChanged += Balancers.ShareProbes;
-        sharing?.ClientEvidence = () => (probes.Reports, counted.All);
+        Balancers.Counted += clients.OnCounts;
         protection.Disconnects.Requested += traffic.OnDisconnected;
 
         // The protection comes last, because the other parts' messages after a change of membership must not wait
@@ -93,7 +83,7 @@ internal sealed record DaemonFeatures(
         ];
 
         void CannotCommit(string resource, string? user, bool mayBeSkipped, Action<ReloadResult?> done) =>
-            done(Balancers.Served[resource] is null ? null : new(resource, 1, SharingHost.IsOffText, ""));
+            done(Balancers.Served![resource] is null ? null : new(resource, 1, SharingHost.IsOffText, ""));
 
         Task<string> ServeRelayed(string text)
         {

@@ -12,7 +12,7 @@ public sealed class ProbeLinkTests
     {
         using var loop = new EventLoop();
         ProbeFlows probes = new([IPEndPoint.Parse("[2001:db8::20]:443")], [IPAddress.Parse("2001:db8::11")]);
-        var context = new BalancerContext { Probes = () => probes };
+        var context = new BalancerContext { Probes = probes };
         using var links = new BalancerLinks(loop, context, "lb");
         List<string> seen = [];
         using var process = new FrameLink(loop, links.Open(isReload: true), OnFrame);
@@ -31,7 +31,7 @@ public sealed class ProbeLinkTests
             {
                 seen.Add("sync");
                 context.ShareProbes();
-                probes = ProbeFlows.None;
+                context.Probes = ProbeFlows.None;
                 context.ShareProbes();
             }
 

@@ -102,7 +102,7 @@ internal sealed class FileComparison
                 _journal.Put(digests, ClusterJournal.Digests, setup.Name, $"{_context.Hub.Self}");
             }
 
-            bool runs = _context.RoleOf(setup.Resource) != BalancerRole.None;
+            bool runs = _services.Agent.RoleOf(setup.Resource) != BalancerRole.None;
             bool isKnown = runs || _services.Trees.Pointers[setup.Name] is not null;
             Publish(setup.Name, UnloadedKey, isKnown ? FileSurvey.Describe(survey.Lasting) ?? "" : "");
             var refusals = survey.Edits.Count == 0 ? [] : _services.LogOf(setup.Name).Refusals.Of(survey.Edits);

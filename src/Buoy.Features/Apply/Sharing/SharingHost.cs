@@ -10,6 +10,8 @@ using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Trees;
 using Buoy.Features.Floor;
+using Buoy.Features.Probes;
+using Buoy.Features.Traffic;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Replication;
@@ -31,6 +33,8 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     private readonly ClusterController _controller;
     private readonly DaemonContext _daemon;
     private readonly IApplyTrial _trial;
+    private readonly ProbeHost _probes;
+    private readonly TrafficReports _traffic;
     private readonly SharedHistory _history;
     private readonly BalancerContext _context;
     private readonly ReplicaHub _hub;
@@ -52,8 +56,8 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     /// <param name="writable">The files and directories in which an apply may write, besides the balancers'.</param>
     /// <param name="startsFromDisk">See <see cref="ApplyServices.StartsFromDisk"/>.</param>
     public SharingHost(
-        DaemonContext daemon, BalancerContext balancers, IApplyTrial trial, IReadOnlyList<string> writable,
-        bool startsFromDisk)
+        DaemonContext daemon, BalancerContext balancers, IBalancerSupervision agent, ProbeHost probes,
+        TrafficReports traffic, IApplyTrial trial, IReadOnlyList<string> writable, bool startsFromDisk)
     {
         _daemon = daemon;
         _loop = daemon.Loop;
@@ -61,6 +65,8 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _controller = daemon.Controller;
         _nameOf = daemon.NameOf;
         _trial = trial;
+        _probes = probes;
+        _traffic = traffic;
         _context = balancers;
         _hub = _context.Hub;
         string directory = daemon.StateDirectory;
@@ -78,7 +84,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         {
             Serve = (command, request, respond) => _steps!.Serve(command, request, respond),
         };
-        _services = new ApplyServices(_loop, _context, _journal, _worker, store, exchange)
+        _services = new ApplyServices(_loop, _context, agent, _journal, _worker, store, exchange)
         {
             Trees = new TreeStore(_context.Served!, store, daemon.RunDirectory),
             Tools = new FileTools(daemon.RunDirectory),
@@ -101,26 +107,21 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         _steps = new FileSteps(_services, daemon, trial)
         {
             Setups = () => Setups,
-            Probes = () => ClientEvidence().Probes,
+            Probes = () => probes.Reports,
         };
         OpenStore();
         _history = new SharedHistory(_journal, _engine.LocalNodeId);
         _journal.Changed += kind => _worker.Contain(() => OnJournalChanged(kind));
         _hub.Changed += PostTicks;
-        _context.Loaded = _ => _worker.Contain(() => Setups.ForEach(s => HostOf(s.Name).Observe(s)));
+        _context.Loaded += _ => _worker.Contain(() => Setups.ForEach(s => HostOf(s.Name).Observe(s)));
 
         // A renamed balancer needs its head before its start, which would otherwise load the disk.
-        _context.Added = () => _worker.Post(() => _keeper.Observe(_controller.Cib, Setups, Cluster()));
+        _context.Added += () => _worker.Post(() => _keeper.Observe(_controller.Cib, Setups, Cluster()));
         Poll();
         PruneRegularly();
-        daemon.LacksFiles = IsApplyPending;
     }
 
     public string FaultName => FaultReport.Files;
-
-    /// <summary>What the probes and the real clients of all nodes get.</summary>
-    public Func<(IEnumerable<NodeProbes> Probes, IEnumerable<TrafficReport> Traffic)> ClientEvidence { get; set; } =
-        static () => ([], []);
 
     /// <summary>The agent remembers a resource that has been deleted.</summary>
     private List<BalancerSetup> Setups => [.. _context.Setups.DistinctBy(static s => s.Name).Where(s =>
@@ -209,7 +210,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
     }
 
     /// <summary>This node has no result on the head yet.</summary>
-    private bool IsApplyPending(string balancer) =>
+    public bool LacksFiles(string balancer) =>
         !IsOff && _services.LogOf(balancer) is { Head: not null } log && log.ResultOf(_hub.Self) is null;
 
     /// <summary>Runs before the first balancer starts. It reads the disk only after an upgrade or a damage.</summary>
@@ -439,11 +440,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         }
     }
 
-    private void NoteFailures()
-    {
-        var (probes, traffic) = ClientEvidence();
-        _failures.Update(probes, traffic, DateTimeOffset.UtcNow);
-    }
+    private void NoteFailures() => _failures.Update(_probes.Reports, _traffic.All, DateTimeOffset.UtcNow);
 
     private void PostTicks()
     {
@@ -551,7 +548,7 @@ internal sealed class SharingHost : IDaemonPart, IDisposable
         if (new CibResources(_controller.Cib).Find(setup.Name) is { } balancer
             && !BalancerTuning.Names.SelectMany(balancer.Values).Any(static p => p.HasRule))
         {
-            _context.Tune(setup.Resource, BalancerTuning.Read(balancer.Value));
+            _services.Agent.Tune(setup.Resource, BalancerTuning.Read(balancer.Value));
         }
     }
 

@@ -167,7 +167,7 @@ public sealed partial class DaemonTests
             Editor = CibEditing.Apply, InitialCib = CibReplica.OfNewCluster(),
         });
         using var traffic = new TrafficHost(loop, node, new() { Processes = { ["lb"] = null! } }, controller,
-            new TrafficReports(controller, static _ => { }), Assert.Fail);
+            new TrafficReports(controller, static _ => { }), static () => [], Assert.Fail);
         traffic.OnView(new(new(4, 1), [], [], [], true, 0));
         Assert.True(SpinWait.SpinUntil(() =>
         {
