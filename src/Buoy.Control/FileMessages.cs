@@ -118,7 +118,7 @@ public sealed record FileResponse(string Node, string? Error = null)
 
     public IReadOnlyList<string>? Warnings { get; init; }
 
-    /// <summary>False only in the response of an earlier release.</summary>
+    /// <summary>Nothing here reads it, but a node of 0.10.0 refuses a commit if a staged response lacks it.</summary>
     public bool TakesCommits { get; init; }
 
     /// <summary>The error is that a node has come or gone.</summary>

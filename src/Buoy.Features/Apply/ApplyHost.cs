@@ -309,11 +309,7 @@ internal sealed class ApplyHost
         // A member that has not exchanged its journal yet would miss the stage.
         if (Cluster().Members.Except(_services.Online).Select(_services.NameOf).FirstOrDefault() is { } joining)
         {
-            var refusal = new FileResponse(joining, "it has only just joined; try again")
-            {
-                TakesCommits = true,
-                IsInterrupted = true,
-            };
+            var refusal = new FileResponse(joining, "it has only just joined; try again") { IsInterrupted = true };
             Post(new FilesStaged(stage.Id, [refusal]));
             return;
         }

@@ -55,8 +55,8 @@ internal sealed class CommitLog(ClusterJournal journal, string name, Func<uint, 
     }
 
     /// <summary>
-    /// What a node of an earlier release has loaded after the head, or null. It does not count if that node has only
-    /// started with the files that it had before it missed a commit.
+    /// The revision that a release without commits has stored as its last, or null. It becomes a commit after the
+    /// upgrade. It does not count if its node has only started with the files that it had before it missed a commit.
     /// </summary>
     public Revision? Unadopted
     {

@@ -143,7 +143,7 @@ internal sealed class FileExchange
     {
         string why = result.IsInterrupted ? "the cluster's membership has changed" : "it does not respond";
         var missing = result.Missing.Select(node =>
-            new FileResponse(_nameOf(node), why) { TakesCommits = true, IsInterrupted = result.IsInterrupted });
+            new FileResponse(_nameOf(node), why) { IsInterrupted = result.IsInterrupted });
         var given = result.Replies.SelectMany(static responses => responses);
         return [.. given.Concat(missing).OrderBy(static r => r.Node, StringComparer.Ordinal)];
     }

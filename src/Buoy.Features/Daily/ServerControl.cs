@@ -22,20 +22,6 @@ internal sealed class ServerControl(DailyTask task, TimeSpan patience = default)
     public IReadOnlyDictionary<string, long> HeldStamps() =>
         Ask(static daemon => daemon.Membership().Sharing?.HeldStamps ?? new Dictionary<string, long>());
 
-    /// <summary>An earlier release reports no weights, backups or counts, and any node may become active.</summary>
-    public void RequireUpgradedNodes()
-    {
-        var outdated = Ask(static daemon => daemon.Membership().Members.FirstOrDefault(
-            node => node.Present && !NodeRequests.Knows(daemon, node, $"{NodeRequests.CheckServers} / 0")));
-        if (outdated is not null)
-        {
-            throw Outdated(outdated.Name);
-        }
-    }
-
-    public static CibException Outdated(string node) =>
-        Refusal($"{node} runs an earlier release, which cannot take part; finish the upgrade first");
-
     /// <summary>
     /// Lists the servers with the state that an active node sees, and with the connections of all nodes added up.
     /// </summary>
@@ -204,12 +190,6 @@ internal sealed class ServerControl(DailyTask task, TimeSpan patience = default)
         var lines = plan.Lines.FindAll(line => plan.Changed.Contains(line.Name));
         if (lines.Count == 0)
         {
-            return;
-        }
-
-        if (lines.Find(static line => line.Weight is null) is { } old)
-        {
-            Warn($"{old.Node} runs an earlier release, so the servers come back without new checks");
             return;
         }
 

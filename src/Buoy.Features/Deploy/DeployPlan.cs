@@ -14,11 +14,6 @@ internal sealed record DeployPlan(List<ListedServer> Order, List<(string Name, s
     public static DeployPlan Of(
         string[] names, List<ListedServer> all, IReadOnlyCollection<string> held, IEnumerable<string> leftOut)
     {
-        if (all.Find(static s => s.Weight is null) is { } outdated)
-        {
-            throw ServerControl.Outdated(outdated.Node);
-        }
-
         List<string> known = [.. all.Select(static s => s.Backend).Distinct(), .. all.Select(static s => s.Name)];
         if (names.Except(known).FirstOrDefault() is { } unknown)
         {

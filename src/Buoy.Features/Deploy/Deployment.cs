@@ -28,7 +28,6 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
     public void Run(string[] names, bool isDryRun)
     {
         var all = _servers.List();
-        _servers.RequireUpgradedNodes();
         var stamps = _servers.HeldStamps();
         string[] held = [.. stamps.Keys];
 
@@ -107,7 +106,6 @@ internal sealed class Deployment(DailyTask task, string script, DeployLimits lim
     private void Deploy(ListedServer server, string label, DeployNotes notes)
     {
         var watch = new ReleaseWatch(server.Name);
-        _servers.RequireUpgradedNodes();
         var all = _servers.List();
         RequireOthers(server.Name, all);
         string[] siblings = [.. all.Where(s => s.Backend == server.Backend).Select(static s => s.Name)];

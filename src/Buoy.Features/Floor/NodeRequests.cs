@@ -26,10 +26,6 @@ internal static class NodeRequests
         throw DailyTask.Refusal($"{node.Name}: {response}");
     }
 
-    /// <summary>The daemon of an earlier release responds with an error to a request that it does not know.</summary>
-    public static bool Knows(ControlConnection daemon, MemberReport node, string request) => daemon
-        .Call(ControlCommand.Probe, request, ("node", $"{node.NodeId}")).StartsWith(Done, StringComparison.Ordinal);
-
     /// <summary>
     /// Asks a node's daemon to stop. It waits for no response, because the daemon may exit before sending one.
     /// </summary>

@@ -79,7 +79,6 @@ internal static class BlockCommand
     {
         uint seconds = HoldInput.SecondsOf(time ?? throw Refusal("say for how long, as in --for 1h"));
         var ring = HoldTask.Begin(task);
-        HoldTask.RequireUpgradedNodes(task, ring);
         bool mayOverflow = ring.Holds!.Blocks + networks.Count > BlockList.MaxBlocks;
         if (mayOverflow && Stored(task).Keys.Union(networks).Count() is > BlockList.MaxBlocks and int all)
         {

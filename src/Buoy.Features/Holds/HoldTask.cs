@@ -1,6 +1,5 @@
 using Buoy.Cib;
 using Buoy.Control;
-using Buoy.Features.Daily;
 using Buoy.Features.Floor;
 using static Buoy.Features.Floor.DailyTask;
 
@@ -29,16 +28,6 @@ internal static class HoldTask
 
         RequireRoot("changes what the clients of all nodes get");
         return ring;
-    }
-
-    /// <summary>A node of an earlier release would serve those clients after the next failover.</summary>
-    public static void RequireUpgradedNodes(DailyTask task, MembershipReport ring)
-    {
-        var present = ring.Members.Where(static member => member.Present);
-        if (present.FirstOrDefault(node => TryAsk(task, node, HoldSurvey.Obeys) is null) is { } outdated)
-        {
-            throw ServerControl.Outdated(outdated.Name);
-        }
     }
 
     /// <summary>Returns null if that node's daemon does not know the request, as one of an earlier release.</summary>

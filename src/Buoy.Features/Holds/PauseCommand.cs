@@ -67,7 +67,6 @@ internal static class PauseCommand
         string seconds = time is null ? "" : $"{HoldInput.SecondsOf(time)}";
         string? page = file is null ? null : Convert.ToBase64String(ReadPage(file));
         var ring = HoldTask.Begin(task);
-        HoldTask.RequireUpgradedNodes(task, ring);
         var members = ring.Members.Where(static member => member.Present).ToList();
         var known = Survey(task);
         var unknown = names.Except(PausedIn(task).Select(static site => site.Name)).Where(n => !known.Has(n)).ToList();

@@ -129,7 +129,6 @@ internal static class ServerEditCommands
     private static void Commit(EditTask edit, ServerEdits edits, string server)
     {
         var servers = new ServerControl(edit.Task);
-        servers.RequireUpgradedNodes();
         if (edits.Changed().Intersect(servers.Held().Keys).FirstOrDefault() is { } held)
         {
             throw Refusal($"{held} is taken out, and the new weight in its line would bring it back. Make it ready or "
@@ -183,7 +182,6 @@ internal static class ServerEditCommands
 
         edits.Remove(name);
         var servers = new ServerControl(edit.Task);
-        servers.RequireUpgradedNodes();
         var alone = servers.List().FindAll(s => s.Backend == backend);
         if (!edit.IsForced && Deploy.DeployPlan.BackendThatNeeds(server, alone) is not null)
         {

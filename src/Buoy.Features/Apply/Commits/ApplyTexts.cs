@@ -45,9 +45,6 @@ internal static class ApplyTexts
     public static string Overtaken(string path) => $"{path} is newer in the cluster than this node's edit of it. "
         + "buoy diff shows how; replace it with --force";
 
-    public static string EarlierRelease(IEnumerable<string> nodes) =>
-        $"{Names(nodes)} {(nodes.Count() > 1 ? "run" : "runs")} an earlier release; finish the upgrade first";
-
     public static string Skipped(IReadOnlyList<string> paths) =>
         $"the edit of {Name(paths)} is skipped, because it was refused or taken back. buoy apply tries it again";
 

@@ -112,7 +112,7 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
     /// <summary>
     /// The warnings of a reload that must wait, because an active node has yet to get a file. Empty for any other.
     /// </summary>
-    public List<string> Postponements => _staged.TrueForAll(static r => r.TakesCommits) && Failed.All(AwaitsFile)
+    public List<string> Postponements => Failed.All(AwaitsFile)
         ? [.. Failed.Select(static r => $"nothing is committed until {r.Node} has its files and reloads: {r.Error}")]
         : [];
 
@@ -122,12 +122,6 @@ internal sealed class StageResults(PendingApply pending, ApplyFacts facts)
         get
         {
             var failed = Failed.ToList();
-            var outdated = _staged.FindAll(static r => !r.TakesCommits);
-            if (outdated.Count > 0)
-            {
-                return new($"{ApplyTexts.EarlierRelease(outdated.Select(static r => r.Node))}\n{pending.Outcome}");
-            }
-
             if (failed.Count == 0)
             {
                 return null;

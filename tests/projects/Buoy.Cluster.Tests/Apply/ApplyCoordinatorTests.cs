@@ -27,7 +27,7 @@ public sealed class ApplyCoordinatorTests
     };
 
     private static readonly ApplyFacts Settled = Installed with { Verdicts = [new(Stamp, null, [], ["n1"])] };
-    private static readonly FileResponse Staged = new("n1") { TakesCommits = true, IsPassive = false };
+    private static readonly FileResponse Staged = new("n1") { IsPassive = false };
 
     private readonly ApplyCoordinator _coordinator = new(1);
 
@@ -111,19 +111,10 @@ public sealed class ApplyCoordinatorTests
     }
 
     [Fact]
-    public void Commit_BesideAnEarlierRelease_IsRefusedWithoutBlamingTheFiles()
-    {
-        Begin(Settled, 0);
-        var effects = _coordinator.Handle(new FilesStaged(Request, [Staged, new("n2")]), Settled, 10);
-        Assert.Contains("n2 runs an earlier release; finish the upgrade first", ErrorOf(effects));
-        Assert.Empty(effects.OfType<PublishRefusal>());
-    }
-
-    [Fact]
     public void Stage_ThatANodesDeathInterrupts_IsRepeated()
     {
         Begin(Settled, 0);
-        var lost = new FileResponse("n2", "gone") { TakesCommits = true, IsInterrupted = true };
+        var lost = new FileResponse("n2", "gone") { IsInterrupted = true };
         Assert.Empty(_coordinator.Handle(new FilesStaged(Request, [Staged, lost]), Settled, 10));
         Assert.IsType<StageFiles>(Assert.Single(_coordinator.Handle(new ApplyTick(), Settled, 1010)));
     }

@@ -45,14 +45,6 @@ public sealed class DeployTests
     }
 
     [Fact]
-    public void Lines_OfAnEarlierRelease_AreRefused()
-    {
-        List<ListedServer> all = [Server(1), ListedServer.Read("web/sorry\t10.0.0.9:80\tUP\t0\tL4OK\t\tFalse")];
-        var refusal = Assert.Throws<CibException>(() => DeployPlan.Of(["web"], all, [], []));
-        Assert.Contains("finish the upgrade first", refusal.Message);
-    }
-
-    [Fact]
     public void LastServer_IsNeeded_AlsoBesideABackupOrByAnotherBackend()
     {
         static string? Beside(params ListedServer[] others) =>

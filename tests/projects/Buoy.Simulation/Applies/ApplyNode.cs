@@ -315,7 +315,6 @@ internal sealed class ApplyNode(ApplyWorld world, uint id)
         _trees.UnionWith(hasRoom ? [version] : []);
         return new(Name, hasRoom ? null : "the disk is full")
         {
-            TakesCommits = true,
             IsPassive = !IsActive,
             IsCurrent = Tree == version && Log.ResultOf(id) is { Error: null },
             Tree = version,
