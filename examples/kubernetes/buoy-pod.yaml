@@ -12,7 +12,7 @@ spec:
   terminationGracePeriodSeconds: 60
   containers:
     - name: buoy
-      image: localhost/buoy:0.10.0
+      image: localhost/buoy:0.11.0
       imagePullPolicy: Never
       args: ["cluster"]
       securityContext:
