@@ -1,7 +1,9 @@
 using System.Text;
+using Buoy.Agents.Balancer;
 using Buoy.Features.Apply;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
+using Buoy.Features.Apply.Trees;
 using Buoy.Features.Floor;
 using Buoy.Linux;
 using Buoy.Linux.Files;
@@ -40,6 +42,26 @@ public sealed class ReleasedSharingTests
         Assert.Contains(history.SelectMany(static r => r.Steps), static s => s.What == "vip announced on lb2");
     }
 
+    [Fact]
+    public void Commit_OpensWithItsResultsAndItsTree()
+    {
+        const long Id = 1799589282458626374;
+        using var loop = new EventLoop();
+        using var worker = new FileWorker(loop);
+        var journal = new ClusterJournal(new ReplicaHub(1), worker, Stored("73a14406", "journal"), Assert.Fail);
+        var log = new CommitLog(journal, "lb", static node => $"lb{node}");
+        Assert.Equal((Id, Fourth), (log.Head!.Id, log.Head.Version));
+        Assert.All([1u, 2u], node => Assert.True(log.ResultOf(node)!.IsInstalled));
+        Assert.Contains(new SharedHistory(journal, 2).All.SelectMany(static r => r.Steps),
+            static s => s.What == "vip announced on lb2");
+
+        string state = Stored("73a14406", "");
+        var trees = new TreeStore(ServedTrees.In(state), new FileStore(Path.Combine(state, "files")), "/no/run");
+        Assert.Equal(Id, trees.Pointers["lb"]!.Commit);
+        var map = trees.Served("lb")!.Files.Entries["/run/work/lb/paths.map"];
+        Assert.Equal("/a b\n", Encoding.UTF8.GetString(trees.ContentOf(map)));
+    }
+
     [Theory]
     [InlineData("b901071d", Third, false)]
     [InlineData("44f5f870", Fourth, true)]
@@ -49,6 +71,7 @@ public sealed class ReleasedSharingTests
     [InlineData("d6e402c7", Fourth, true)]
     [InlineData("bc45cb08", Fourth, true)]
     [InlineData("6399b30e", Fourth, true)]
+    [InlineData("73a14406", Fourth, true)]
     public void Files_OpenWhole(string release, string version, bool hasLayout)
     {
         var set = FileSet.Read(new FileStore(Stored(release, "files")).Load(version));

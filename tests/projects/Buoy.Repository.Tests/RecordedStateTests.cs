@@ -287,4 +287,24 @@ public abstract class RecordedStateTests : IDisposable
             Assert.Equal("http://user:throwaway@10.9.0.3:1/hook", Assert.Single(store.Read().Recipients).Target);
         }
     }
+
+    /// <summary>Its journal, commits and run directory are opened in the cluster's tests.</summary>
+    public sealed class EleventhRelease() : RecordedStateTests(
+        new("73a14406", ["vip", "lb"], 69, "nepYHXrBX86oUXmVcZdQtr47OBM/bp8B77TDWNXZS2A=", 1_799_589_268))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+
+        [Fact]
+        public void Alerts_OpenWhole()
+        {
+            var store = new AlertStore(Copy(""));
+            Assert.Null(store.LoadProblem);
+            Assert.Equal("http://user:throwaway@10.9.0.3:1/hook", Assert.Single(store.Read().Recipients).Target);
+        }
+    }
 }

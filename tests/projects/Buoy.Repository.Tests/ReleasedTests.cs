@@ -12,7 +12,7 @@ public sealed class ReleasedTests
 {
     private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "released");
 
-    private static readonly string Release = Path.Combine(Folder, "6399b30e");
+    private static readonly string Release = Path.Combine(Folder, "73a14406");
 
     [Fact]
     public void Surface_OfTheRelease_IsStillThere()

@@ -27,6 +27,7 @@ public sealed class ReleasedRunDirectoryTests : IDisposable
     [InlineData("d6e402c7")]
     [InlineData("bc45cb08")]
     [InlineData("6399b30e")]
+    [InlineData("73a14406")]
     public void LoadedFiles_OpenWithTheirChecksums(string release)
     {
         string stored = $"{Run.Replace("44f5f870", release)}/balancer-lb.loaded";
