@@ -19,10 +19,6 @@ public static class PeerTexts
     /// <summary>Follows the name of a node that has left without notice, in the cause of a failover.</summary>
     public const string WasLost = "was lost";
 
-    /// <summary>Reasons of a failed fencing. The first is followed by the node's name.</summary>
-    public const string NoFenceDevice = "no device can fence", NoFenceResponse = "no response in time";
-
-
     private const string StartDone = " start done on ", FirstAnswer = " first answer";
 
     /// <param name="isConfigured">Whether the obstacle follows from the configuration, and so is not a fault.</param>
@@ -36,24 +32,6 @@ public static class PeerTexts
             TakeoverObstacle.NoBalancer,
         _ => TakeoverObstacle.Other,
     };
-
-    /// <param name="sent">The code that came beside the text. A daemon of 0.9.0 sends none.</param>
-    public static FenceFailure FenceFailureOf(string reason, FenceFailure? sent)
-    {
-        if (sent is { } code)
-        {
-            return code;
-        }
-
-        if (reason.Contains(NoFenceDevice, StringComparison.Ordinal))
-        {
-            return FenceFailure.NoDevice;
-        }
-
-        bool hasAgentTimedOut = reason.Contains("did not complete within", StringComparison.Ordinal);
-        bool hasNodeTimedOut = reason.Contains(NoFenceResponse, StringComparison.Ordinal);
-        return hasAgentTimedOut || hasNodeTimedOut ? FenceFailure.Timeout : FenceFailure.Other;
-    }
 
     /// <summary>Whether the cause of a failover is a lost node, a failed check or a failed monitor.</summary>
     public static bool IsUnplanned(string cause)

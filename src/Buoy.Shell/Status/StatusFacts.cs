@@ -48,7 +48,7 @@ internal sealed class StatusFacts
         }
         catch (CibException e) when (e.Status != ControlStatus.NotConnected)
         {
-            // A daemon of 0.9.0 knows no snapshot. And after a fault in one part, the CIB is still worth showing.
+            // After a fault in one part, the CIB is still worth showing.
             return InPieces(source, daemon);
         }
     }

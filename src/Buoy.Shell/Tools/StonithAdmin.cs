@@ -284,7 +284,7 @@ internal sealed class StonithAdmin(ShellServices services)
             return (response.Status, "Transport endpoint is not connected");
         }
 
-        return PeerTexts.FenceFailureOf(response.Error ?? "", response.FenceFailure) switch
+        return response.FenceFailure switch
         {
             FenceFailure.NoDevice => (ControlStatus.NoSuchObject, "No such device"),
             FenceFailure.Timeout => (ControlStatus.Timeout, "Timer expired"),

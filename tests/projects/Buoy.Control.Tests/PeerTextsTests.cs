@@ -15,18 +15,6 @@ public sealed class PeerTextsTests
         Assert.Equal(kind, PeerTexts.ObstacleOf(text, isConfigured));
 
     [Theory]
-    [InlineData("no device can fence lb2", FenceFailure.NoDevice)]
-    [InlineData("Fence agent did not complete within 20s", FenceFailure.Timeout)]
-    [InlineData("no response in time", FenceFailure.Timeout)]
-    [InlineData("the node was lost", FenceFailure.Other)]
-    public void FenceFailure_OfAPeer_HasItsKind(string text, FenceFailure kind) =>
-        Assert.Equal(kind, PeerTexts.FenceFailureOf(text, null));
-
-    [Fact]
-    public void FenceFailure_WithACode_IsNotReadFromItsWords() =>
-        Assert.Equal(FenceFailure.Other, PeerTexts.FenceFailureOf("no response in time", FenceFailure.Other));
-
-    [Theory]
     [InlineData("lb1 was lost", true)]
     [InlineData("the check db fails on lb1", true)]
     [InlineData("lb monitor on lb1: not running", true)]

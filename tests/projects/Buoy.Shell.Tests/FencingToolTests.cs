@@ -21,8 +21,7 @@ public sealed class FencingToolTests
     [Theory]
     [InlineData("the switch is slow", FenceFailure.Timeout, ControlStatus.Timeout)]
     [InlineData("no response in time", FenceFailure.Other, 1)]
-    [InlineData("no response in time", null, ControlStatus.Timeout)]
-    public void Failure_GivesTheStatusOfItsCode_OrElseOfItsWords(string reason, FenceFailure? code, int status)
+    public void Failure_GivesTheStatusOfItsCode_WhateverItsWords(string reason, FenceFailure code, int status)
     {
         using var daemon = new FakeDaemon(CibDocument.Empty().ToXml());
         daemon.Answers = r => r.Command == FencingCommand.Fence
@@ -105,7 +104,7 @@ public sealed class FencingToolTests
         {
             asked = r;
             return r.Arguments["node"] == "good" ? new ControlResponse(0)
-                : new ControlResponse(1, "", "no device can fence node9");
+                : new ControlResponse(1, "", "no device can fence node9") { FenceFailure = FenceFailure.NoDevice };
         });
         Assert.Equal((0, "", ""), d.Run("stonith_admin", "--reboot=good", "--tag", "dlm", "-t", "5", "--delay", "2"));
         Assert.Equal(("reboot", "5000", "2000", "0"), (asked!.Arguments["action"], asked.Arguments["timeout"],

@@ -72,7 +72,7 @@ internal sealed class AlertSender(ControllerContext context)
 
     public void Fencing(FenceDoneMessage d)
     {
-        bool nobody = !d.Ok && PeerTexts.FenceFailureOf(d.Reason, d.Failure) == FenceFailure.NoDevice;
+        bool nobody = !d.Ok && d.Failure == FenceFailure.NoDevice;
         string result = "OK";
         int rc = 0;
         if (!d.Ok)

@@ -349,7 +349,7 @@ internal sealed class FencingManager(
 
         if (s.Rc != 0 || run.Current.Node != FencingPlan.NoNode)
         {
-            bool hasTimedOut = PeerTexts.FenceFailureOf(s.Reason, s.Failure) == FenceFailure.Timeout;
+            bool hasTimedOut = s.Failure == FenceFailure.Timeout;
             run.OnResult(s.Step, s.Rc, s.Reason, context.Now.Ms, hasTimedOut);
             Continue(_fencings[s.Id], run);
         }

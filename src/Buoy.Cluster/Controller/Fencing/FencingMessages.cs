@@ -28,7 +28,7 @@ public sealed record FenceOrderMessage(
 /// <summary>The result of the agent's call that a <see cref="FenceOrderMessage"/> ordered.</summary>
 public sealed record FenceStepMessage(string Id, int Step, int Rc, string Reason) : ClusterMessage
 {
-    /// <summary>Why the call has failed. It is null after a success, and from a node with 0.9.0.</summary>
+    /// <summary>Why the call has failed. It is null after a success.</summary>
     public FenceFailure? Failure { get; init; }
 }
 
@@ -37,7 +37,7 @@ public sealed record FenceDoneMessage(
     string Id, string Target, string Action, bool Ok, string? Delegate, string? Device, string Reason, uint Origin,
     string Client, long RequestId, long At, string? Run) : ClusterMessage
 {
-    /// <summary>Why the fencing has failed. It is null after a success, and from a coordinator with 0.9.0.</summary>
+    /// <summary>Why the fencing has failed. It is null after a success.</summary>
     public FenceFailure? Failure { get; init; }
 }
 
@@ -51,7 +51,7 @@ public sealed record FencedRun(string Node, string Uuid);
 /// <param name="Uuid">Identifies this run of the member's daemon.</param>
 /// <param name="Watchdog">The member's watchdog is armed, and resets the node if the daemon stops feeding it.</param>
 /// <param name="WatchdogMs">
-/// The watchdog's timeout (SBD_WATCHDOG_TIMEOUT). It is 0 if there is no watchdog, or the daemon is older.
+/// The watchdog's timeout (SBD_WATCHDOG_TIMEOUT). It is 0 if there is no watchdog.
 /// </param>
 public sealed record FencingState(
     string Uuid, bool Watchdog, List<PendingFencing> Pending, List<FencingReport> History, List<FencedRun> Fenced,

@@ -140,7 +140,7 @@ internal sealed class FencingRun
         {
             Current = null;
             _hasTimedOut = true;
-            Note(order, PeerTexts.NoFenceResponse);
+            Note(order, "no response in time");
             NextNode(nowMs);
         }
     }
@@ -227,7 +227,7 @@ internal sealed class FencingRun
             if (_last is null)
             {
                 failure = FenceFailure.NoDevice;
-                _reasons.Add($"{PeerTexts.NoFenceDevice} {_target}");
+                _reasons.Add($"no device can fence {_target}");
             }
 
             // A single failure is reported as it is. Several are each prefixed with their device and node.

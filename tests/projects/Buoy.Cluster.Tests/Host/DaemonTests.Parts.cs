@@ -56,29 +56,21 @@ public sealed partial class DaemonTests
     }
 
     [Fact]
-    public void Snapshot_TakesOneRequest_AndEqualsWhatAnOlderDaemonGivesInFive() => WithDaemon(() =>
+    public void Snapshot_TakesOneRequest() => WithDaemon(() =>
     {
         Assert.Equal(0, Add("lb").Status);
         Assert.Equal(0, Call(ControlCommand.WaitIdle, null, ("timeout", "60")).Status);
         List<string> asked = [];
-        ControlConnection To(int? refusal) => new(null)
+        using var connection = new ControlConnection(null)
         {
             InProcess = (request, _) =>
             {
                 asked.Add(request.Command);
-                bool isUnknown = refusal is not null && request.Command == ControlCommand.Facts;
-                return isUnknown ? new(refusal!.Value) : Call(request.Command);
+                return Call(request.Command);
             },
         };
-        var whole = LocalFacts.Ask(To(null));
+        Assert.Contains("\"lb\"", LocalFacts.Ask(connection).Cib.ToXml());
         Assert.Equal([ControlCommand.Facts], asked);
-        Assert.Contains("\"lb\"", whole.Cib.ToXml());
-        Assert.All([ControlStatus.Usage, ControlStatus.NoPermission], refusal =>
-        {
-            var pieces = LocalFacts.Ask(To(refusal));
-            Assert.Equal(whole.Cib.ToXml(), pieces.Cib.ToXml());
-            Assert.Equal(whole.Failovers.Select(static f => f.At), pieces.Failovers.Select(static f => f.At));
-        });
     });
 
     private static FactsReport Snapshot(ControlResponse response) =>
