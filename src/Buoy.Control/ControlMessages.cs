@@ -236,7 +236,7 @@ public sealed record MembershipReport
     public required IReadOnlyDictionary<string, long> Counters { get; init; }
 
     /// <summary>
-    /// Whether the ring takes datagrams without a key. Null from a daemon that has no key by default.
+    /// Whether the ring takes datagrams without a key. Without it, the package of 0.10.0 can refuse a downgrade.
     /// </summary>
     public bool? IsKeyless { get; init; }
 

@@ -3,7 +3,7 @@ namespace Buoy.Control;
 /// <summary>The releases whose processes can run beside this program, on this node or on another.</summary>
 public static class SupportedReleases
 {
-    public static Version Oldest { get; } = new(0, 9, 0);
+    public static Version Oldest { get; } = new(0, 10, 0);
 
     /// <summary>What the operator does about a process that is too old.</summary>
     public static string Cure =>

@@ -52,23 +52,6 @@ public sealed unsafe class SpliceKernel : IDisposable
     public static bool IsLeft(IEnumerable<int> links) => links.Any(static l => BpfAttachments.Left(l) is not null);
 
     /// <summary>
-    /// Returns whether the programs on one of these interfaces keep their connections in another layout. Maps pass from
-    /// daemon to daemon until the machine boots, and <see cref="Open"/> cannot take such connections over.
-    /// </summary>
-    public static bool HasOtherLayout(IEnumerable<int> links)
-    {
-        if (links.Select(BpfAttachments.Left).FirstOrDefault(static id => id is not null) is not { } program)
-        {
-            return false;
-        }
-
-        List<int> maps = [.. Bpf.MapsOf(program)];
-        bool isKnown = maps.Exists(static map => Bpf.NameOf(map) == ConnectionsName);
-        maps.ForEach(static map => DataSyscalls.close(map));
-        return !isKnown;
-    }
-
-    /// <summary>
     /// Loads the programs, and takes over the connections that a previous process left on one of these interfaces.
     /// Throws <see cref="LinuxException"/> if the kernel or the process's privileges do not allow it.
     /// </summary>

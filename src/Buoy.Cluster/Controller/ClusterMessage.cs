@@ -48,7 +48,10 @@ public sealed record StateMessage : ClusterMessage
     public required uint RingRep { get; init; }
     public required string Name { get; init; }
 
-    /// <summary>The version of the rules by which the sender handles messages.</summary>
+    /// <summary>
+    /// Only a member that is too old reads it. Without it, that member would judge the view by the rules of the first
+    /// release before <see cref="ReleaseGate"/> has separated the two.
+    /// </summary>
     public int Protocol { get; init; }
     public required string FeatureSet { get; init; }
     public required string DcVersion { get; init; }

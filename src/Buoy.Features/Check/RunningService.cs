@@ -23,17 +23,4 @@ internal sealed record RunningService(
         return new RunningService(pid, program.Replace(" (deleted)", "", StringComparison.Ordinal), arguments,
             $"/proc/{pid}/cwd", variables.ToDictionary(static v => v[0], static v => v[1]));
     }
-
-    /// <summary>Returns the file that one of these options names, as a path that this process can open.</summary>
-    public string? FileOption(params string[] names)
-    {
-        var words = Arguments.SelectMany(static word => word.StartsWith('-') ? word.Split(['=', ':'], 2) : [word]);
-        return PathOf(words.SkipWhile(word => !names.Contains(word)).Skip(1).FirstOrDefault());
-    }
-
-    /// <summary>A relative path begins at the service's working directory.</summary>
-    public string? PathOf(string? file) => file is null ? null : Path.Combine(Directory, file);
-
-    /// <summary>Returns a path of <see cref="PathOf"/> as the service's command line has it.</summary>
-    public string NameOf(string path) => path.Replace(Directory + '/', "", StringComparison.Ordinal);
 }

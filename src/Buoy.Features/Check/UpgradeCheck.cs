@@ -1,11 +1,11 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Net;
 using Buoy.Agents;
 using Buoy.Agents.Balancer;
 using Buoy.Cib;
 using Buoy.Cluster.Migrations;
 using Buoy.Control;
+using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Trees;
 using Buoy.Features.Draining;
 using Buoy.Features.Floor;
@@ -17,8 +17,8 @@ namespace Buoy.Features.Check;
 
 /// <summary>
 /// <c>buoy check --upgrade</c>: does this program accept the files of the running services? Each file is checked with
-/// its service's arguments, directory and environment, since all three decide what it means. The ring must
-/// also take this node back after its restart, and no process may be too old to run beside this program.
+/// its service's arguments, directory and environment, since all three decide what it means. And no process may be
+/// too old to run beside this program.
 /// </summary>
 internal static class UpgradeCheck
 {
@@ -33,7 +33,6 @@ internal static class UpgradeCheck
         {
             List<string> refusals = [.. Refusals().OfType<string>().Distinct()];
             refusals.ForEach(refusal => error.WriteLine(TerminalSecrets.ForErrors(refusal)));
-            WarnOfConsole(error);
             return refusals.Count == 0 ? 0 : 1;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CibException or Win32Exception)
@@ -43,29 +42,12 @@ internal static class UpgradeCheck
         }
     }
 
-    /// <summary>The site does not need the console, so this stops no upgrade.</summary>
-    private static void WarnOfConsole(TextWriter error)
-    {
-        var words = RunningService.Of(Property("buoy-console.service", "MainPID"))?.Arguments ?? [];
-        string? listen = words.SkipWhile(static word => word != "--listen").ElementAtOrDefault(1);
-        if (IPEndPoint.TryParse(listen ?? "", out var at) && !IPAddress.IsLoopback(at.Address))
-        {
-            error.WriteLine($"WARNING: the console will not start on {listen}, since it listens only on loopback. "
-                + "Remove LISTEN from /etc/default/buoy-console, and use ssh or the site's frontend (docs/console.md)");
-        }
-    }
-
     private static IEnumerable<string?> Refusals()
     {
         var balancer = BalancerUnit.IsHandle() ? null : RunningService.Of(Property(Unit, "MainPID"));
+        yield return OlderRelease.OnThisNode(balancer?.Pid) ?? OlderRelease.OnOtherNodes();
         if (balancer is not null)
         {
-            if (OutdatedProcess.Of(balancer.Pid, "balancer") is { } old)
-            {
-                yield return $"This version cannot take over from a release before {SupportedReleases.Oldest}, and "
-                    + $"{old.Description}.\nUpgrade to {SupportedReleases.Oldest} first, or stop {Unit}.";
-            }
-
             yield return CheckBalancer(
                 Unit, balancer, [.. balancer.Arguments.SkipWhile(static a => !a.StartsWith('-'))]);
         }
@@ -74,21 +56,15 @@ internal static class UpgradeCheck
         var daemon = File.Exists(pidFile) ? RunningService.Of(File.ReadAllText(pidFile)) : null;
         if (daemon is { Arguments: ["cluster", ..] })
         {
-            yield return ReleaseUpgrade.Obstacle(daemon) ?? OutdatedProcess.RefusalOfLeftovers();
-            yield return ReleaseUpgrade.KernelObstacle();
-
             // With --engine corosync, corosync.conf belongs to Corosync, and the daemon starts whatever it has.
             if (!daemon.Arguments.Any(static a => a is "corosync" or "--engine=corosync"))
             {
                 yield return Check("the cluster daemon", StartInfoLike(daemon, [.. daemon.Arguments, "--test"]));
-                yield return RingUpgrade.Obstacle(daemon);
             }
         }
         else if (Directory.Exists(Path.Combine(ThisProgram.StateDirectory, "cib")))
         {
             daemon = StoppedDaemon();
-            yield return RingUpgrade.ObstacleWhileStopped();
-            yield return OutdatedProcess.RefusalOfLeftovers();
         }
         else
         {
@@ -96,7 +72,6 @@ internal static class UpgradeCheck
         }
 
         yield return StateMigrations.Refusal(StateOf(daemon));
-        yield return SpliceObstacle(daemon.Variables, StateOf(daemon));
 
         // Resources that run elsewhere are checked too, because the next node's upgrade moves them here.
         foreach (var resource in Resources(StateOf(daemon)))
@@ -147,7 +122,7 @@ internal static class UpgradeCheck
         string? refusal = Check($"resource {resource.Id}", start);
         if (refusal is null)
         {
-            return FilesUpgrade.Obstacle(resource.Id, revision);
+            return daemon.Pid == 0 ? EditsOfAStoppedNode(resource.Id, revision) : null;
         }
 
         if (revision.Index is null)
@@ -159,24 +134,19 @@ internal static class UpgradeCheck
             + "Apply the correction first. If a file differs by node, name it in the meta attribute local-files";
     }
 
-    /// <summary>Without a refusal, servers would see other source addresses after the upgrade.</summary>
-    private static string? SpliceObstacle(IReadOnlyDictionary<string, string> variables, string state)
+    /// <summary>
+    /// A release without commits has served its disk, and the migration of its store begins with its last revision.
+    /// </summary>
+    private static string? EditsOfAStoppedNode(string resource, RevisionPreview preview)
     {
-        if (variables.GetValueOrDefault("BUOY_SPLICE") != "on")
+        if (preview.Earlier is not { } earlier || DiskEdits.Find(earlier.Builder) is not [_, ..] edits)
         {
             return null;
         }
 
-        var commands = Resources(state)
-            .Where(static resource => resource.IsBuiltInFloatingIp && resource.Value("protection") is null)
-            .Select(static resource => $"\n  crm resource param {resource.Id} set protection on").ToList();
-        if (commands.Count == 0)
-        {
-            return null;
-        }
-
-        return "This version ignores BUOY_SPLICE=on, so connections would lose their protection. Set it on each "
-            + $"floating IP, and then remove the variable from /etc/default/buoy:{string.Concat(commands)}";
+        return $"After the upgrade {resource} would load its last revision, and not the changes of "
+            + $"{ApplyTexts.Name(edits.ConvertAll(static edit => edit.Path))}. Only a running daemon knows whether "
+            + $"those have served.\nStart the previous version, and upgrade to {SupportedReleases.Oldest} first.";
     }
 
     private static string StateOf(RunningService daemon)

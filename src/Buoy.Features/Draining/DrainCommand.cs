@@ -51,13 +51,6 @@ internal static class DrainCommand
                 throw new CibException(ControlStatus.Usage, $"--limit is {seconds}, expected 0 or more seconds");
             }
 
-            // A balancer that a reload has replaced belongs to no drain, and may keep its clients for days.
-            foreach (var process in OutdatedProcess.Leftovers())
-            {
-                (json ? Console.Error : Console.Out).WriteLine(
-                    $"{process.Description}, which blocks an upgrade. To end it: kill {process.Pid}");
-            }
-
             var detached = DetachedDrain.All(ControlPaths.RunDirectory).Where(k => IsSelected(k.Resource)).ToList();
             if (detached.Count == 0 && !connection.IsUp)
             {

@@ -126,17 +126,6 @@ public sealed class DatagramCrypto : IDisposable
     /// <summary>Called for a datagram that an accepted key other than <see cref="Current"/> authenticates.</summary>
     public Action<DatagramKey>? OtherKeyHeard { get; set; }
 
-    /// <summary>Returns the node id that a datagram claims, or 0 if it is none of the ring's.</summary>
-    public static uint SenderOf(ReadOnlySpan<byte> datagram)
-    {
-        if (datagram.Length < HeaderSize || BinaryPrimitives.ReadUInt32LittleEndian(datagram) != Magic)
-        {
-            return 0;
-        }
-
-        return BinaryPrimitives.ReadUInt32LittleEndian(datagram[16..]);
-    }
-
     /// <summary>Adds a key to those that received datagrams may use.</summary>
     public void Accept(DatagramKey key)
     {

@@ -120,7 +120,7 @@ internal static class ClusterCommand
             return Fail(missing);
         }
 
-        if (OutdatedProcess.RefusalOfLeftovers() is { } outdated)
+        if (OlderRelease.OnThisNode() is { } outdated)
         {
             return Fail(outdated);
         }

@@ -12,11 +12,11 @@ public sealed class ReleaseGateTests
     };
 
     [Theory]
-    [InlineData("0.8.0-buoy", true)]
+    [InlineData("0.9.0-buoy", true)]
     [InlineData("0.1.0", true)]
     [InlineData(null, true)]
-    [InlineData("0.9.0-buoy", false)]
     [InlineData("0.10.0-buoy", false)]
+    [InlineData("0.11.0-buoy", false)]
     public void Release_IsComparedByItsNumbers(string? release, bool isTooOld) =>
         Assert.Equal(isTooOld, SupportedReleases.IsTooOld(release));
 
@@ -26,7 +26,7 @@ public sealed class ReleaseGateTests
     public void NewNode_ThatMeetsAServingOldOne_LeavesWithoutAnOperation(int aloneMs)
     {
         Serve(1);
-        _c.Releases[1] = "0.8.0";
+        _c.Releases[1] = "0.9.0";
         var fresh = Boot(2);
         _c.View(2);
         _c.Run(aloneMs);
@@ -37,7 +37,7 @@ public sealed class ReleaseGateTests
         Assert.Empty(fresh.Expelled);
         Assert.Equal(operations, fresh.Done.Count);
         Assert.Contains(_c.Log, static line => line.Contains(
-            "node2 Problem: this node cannot take part: node1 runs Buoy 0.8.0. Upgrade all nodes to 0.9.0 first",
+            "node2 Problem: this node cannot take part: node1 runs Buoy 0.9.0. Upgrade all nodes to 0.10.0 first",
             StringComparison.Ordinal));
     }
 
@@ -45,7 +45,7 @@ public sealed class ReleaseGateTests
     public void OldNode_ThatMeetsAServingNewOne_IsToldToExit_AndTheServiceStays()
     {
         var serving = Serve(1);
-        _c.Releases[2] = "0.8.0";
+        _c.Releases[2] = "0.9.0";
         Boot(2);
         _c.View(1, 2);
         _c.Run(100);
@@ -65,8 +65,8 @@ public sealed class ReleaseGateTests
         Boot(2);
         _c.View(1, 2);
         _c.Run(5000);
-        _c.Releases[2] = "0.8.0";
-        _c.Releases[1] = "0.9.0";
+        _c.Releases[2] = "0.9.0";
+        _c.Releases[1] = "0.10.0";
         var fresh = Boot(3);
         _c.View(1, 2, 3);
         _c.Run(100);
@@ -77,7 +77,7 @@ public sealed class ReleaseGateTests
     [Fact]
     public void OldNode_ThatBootsWithAMajorityOfNewOnes_IsToldToExit()
     {
-        _c.Releases[1] = "0.8.0";
+        _c.Releases[1] = "0.9.0";
         Boot(1);
         SimulatedNode[] fresh = [Boot(2), Boot(3)];
         _c.View(1, 2, 3);

@@ -21,8 +21,6 @@ public sealed class SpliceTests
         c.WaitIdle();
 
         Assert.Contains(trap, Check(c.First), StringComparison.Ordinal);
-        Assert.Contains("crm resource param virtual-ip-resource set protection on",
-            c.World.Buoy(c.Second, null, "check", "--upgrade").Errors, StringComparison.Ordinal);
         Assert.Contains("BUOY_SPLICE is 'on', expected off, so it is ignored",
             c.World.InNode(c.Second, ["cat", "/var/log/corosync/corosync.log"]).Output, StringComparison.Ordinal);
 

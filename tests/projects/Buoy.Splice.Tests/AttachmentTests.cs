@@ -70,24 +70,6 @@ public sealed class AttachmentTests
         Assert.Contains("clsact", kernel.Attachments.Attach(SplicedNode.LinkOf("v0")));
     });
 
-    [Fact]
-    public void Programs_WithoutOurTableOfConnections_HaveAnotherLayout() => NetNamespace.Run(() =>
-    {
-        int[] links = [SplicedNode.LinkOf("v0"), SplicedNode.LinkOf("v1")];
-        Assert.False(SpliceKernel.HasOtherLayout(links));
-        using var kernel = SpliceKernel.Open([]);
-        Assert.Null(kernel.Attachments.Attach(links[0]));
-        Assert.False(SpliceKernel.HasOtherLayout(links));
-
-        // The instructions are "r0 = 0" and "exit".
-        byte[] passAll = [0xb7, 0, 0, 0, 0, 0, 0, 0, 0x95, 0, 0, 0, 0, 0, 0, 0];
-        using var other = new BpfAttachments(
-            Linux.Bpf.LoadClassifier(BpfAttachments.ArrivingName, passAll, "GPL"),
-            Linux.Bpf.LoadClassifier(BpfAttachments.LeavingName, passAll, "GPL"), classic: false);
-        Assert.Null(other.Attach(links[1]));
-        Assert.True(SpliceKernel.HasOtherLayout([links[1]]));
-    });
-
     private static bool IsAttached(SplicedNode node) =>
         node.Host.Do(() => SpliceKernel.IsLeft([SplicedNode.LinkOf("eth0")]));
 

@@ -28,16 +28,6 @@ internal sealed class RuntimeRecords(TreeBuilder builder, Func<string, string?> 
         return commands.ToDictionary(static file => file.Key, static file => file.Max());
     }
 
-    /// <summary>Stands in for <see cref="Touched"/> outside the daemon. A name is any end of a path.</summary>
-    public static List<(string Kind, string Name)> PossibleNames(List<ChangedFile> edits) =>
-    [
-        .. from edit in edits
-           let parts = edit.Path.Split('/')
-           from skipped in Enumerable.Range(0, parts.Length)
-           from kind in (string[])[List, Certificate]
-           select (kind, string.Join('/', parts[skipped..])),
-    ];
-
     public List<ChangedFile> Matching(List<ChangedFile> edits, List<(string Kind, string Name)> touched)
     {
         var matched = from edit in edits
