@@ -15,7 +15,7 @@ HAPROXY_CFG, COROSYNC_CONF = "/etc/haproxy/haproxy.cfg", "/etc/corosync/corosync
 AUTHKEY, RUNTIME_API = "/etc/corosync/authkey", "/run/haproxy/admin.sock"
 NO_REAL_TIME = "system {\nsched_rr: no\nmove_to_root_cgroup: no\n}\n"
 # The releases that run beside this program, and the last one that it refuses.
-RELEASES, TOO_OLD = ("6399b30e",), "bc45cb08"
+RELEASES, TOO_OLD = ("73a14406",), "6399b30e"
 
 
 def release(revision: str) -> Path:

@@ -68,6 +68,12 @@ def refusal(node, command):
     return said
 
 
+def kill_old_processes(node):
+    """As the check's refusal says."""
+    for pid in re.findall(r"process id (\d+)", node.attempt("buoy check --upgrade")[1]):
+        node.attempt(f"kill {pid}")
+
+
 @pytest.mark.parametrize("revision", from_each([TOO_OLD]))
 def test_too_old_is_refused(revision):
     """The pair serves all the time: through the checks, and while a new daemon tries to join."""
@@ -76,11 +82,11 @@ def test_too_old_is_refused(revision):
     active, passive = c.run().roles()
     c.install(PROGRAM, passive)
     said = refusal(passive, "buoy check --upgrade")
-    assert "cluster daemon with process id" in said and "0.8.0" in said and "to 0.9.0 first" in said, said
+    assert "cluster daemon with process id" in said and "0.9.0" in said and "to 0.10.0 first" in said, said
 
     passive.stop_daemon()
     passive.start_daemon()
-    c.wait(lambda: f"this node cannot take part: {active.name} runs Buoy 0.8.0" in c.logs(), "the new daemon refuses")
+    c.wait(lambda: f"this node cannot take part: {active.name} runs Buoy 0.9.0" in c.logs(), "the new daemon refuses")
     c.wait(lambda: passive.attempt("systemctl is-active buoy")[0], "it exits")
     time.sleep(SETTLE)
     assert c.owners() == [active]
@@ -97,7 +103,7 @@ def test_check_finds_the_other_node_too_old(revision):
     c.install(release(RELEASES[0]), recent)
     c.run()
     c.install(PROGRAM, recent)
-    assert f"{old.name} runs Buoy 0.8.0" in refusal(recent, "buoy check --upgrade")
+    assert f"{old.name} runs Buoy 0.9.0" in refusal(recent, "buoy check --upgrade")
     c.nothing_lost("the check has refused")
 
 
@@ -109,9 +115,10 @@ def test_too_old_node_is_sent_away(revision):
     c.install(release(revision), passive)
     passive.start_daemon()
     c.wait(lambda: c.logs().count("asked for the end of this node") >= 3, "the old daemon exits at each start")
-    assert f"{passive.name} runs Buoy 0.8.0, which is too old" in c.logs()
+    assert f"{passive.name} runs Buoy 0.9.0, which is too old" in c.logs()
     passive.shell("systemctl stop buoy")
     c.install(PROGRAM, passive)
+    kill_old_processes(passive)
     c.start(passive)
     assert c.owners() == [active]
     seen, replies = c.report("an old daemon has tried to join")
@@ -119,15 +126,15 @@ def test_too_old_node_is_sent_away(revision):
 
 
 @pytest.mark.parametrize("revision", from_each([TOO_OLD]))
-def test_too_old_balancer_is_listed_and_blocks_the_daemon(revision):
+def test_too_old_balancer_blocks_the_daemon(revision):
     c = Example()
     c.install(release(revision), *c.nodes)
     former, active = c.run().roles()
     former.stop_daemon()
     c.await_owner(active)
     c.install(PROGRAM, former)
-    for said in former.shell("buoy drain"), refusal(former, "buoy check --upgrade"), refusal(former, "buoy cluster"):
-        assert re.search(r"balancer with process id \d+ runs Buoy 0.8.0", said) and "drain keeper" in said, said
+    for said in refusal(former, "buoy check --upgrade"), refusal(former, "buoy cluster"):
+        assert re.search(r"balancer with process id \d+ runs Buoy 0.9.0", said) and "drain keeper" in said, said
     c.nothing_lost("the daemon has refused to start")
     former.shell("buoy drain --now")
     c.wait(lambda: not former.attempt("buoy check --upgrade")[0], "nothing old is left")

@@ -135,5 +135,5 @@ def test_package_refuses_before_anything_stops(site, revision):
         for node in site.nodes:
             daemon = on(node, DAEMON)
             status, said = node.attempt("dpkg -i newer.deb")
-            assert status and "to 0.9.0 first" in said and "Nothing was stopped" in said, said
+            assert status and "to 0.10.0 first" in said and "Nothing was stopped" in said, said
             assert on(node, DAEMON) == daemon

@@ -156,7 +156,7 @@ def test_drained_server(site):
     assert site.responds()
 
 
-@pytest.mark.parametrize("revision", from_each(["6399b30e"]))
+@pytest.mark.parametrize("revision", from_each(["73a14406"]))
 def test_go_back(site, revision):
     def check(version):
         for node in site.nodes:
@@ -166,7 +166,7 @@ def test_go_back(site, revision):
         site.settle()
 
     leave, (drain,), install = blocks("Go back")
-    earlier = {"6399b30e": "0.9.0"}[revision]
+    earlier = {"73a14406": "0.10.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
     current = on(first, "buoy --version")

@@ -4,13 +4,10 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
-from lab.daily import ADDRESS, CLIENT, Site
+from lab.daily import ADDRESS, CLIENT
 from lab.month import CONFIG, CONTROL, SHOP, WWW, Month
-from lab.releases import from_each
-from lab.stack import HAPROXY_CFG, RELEASES, Stack, installed, release
-from lab.system import PROGRAM, REPOSITORY, require
+from lab.stack import HAPROXY_CFG
+from lab.system import REPOSITORY, require
 
 DEPLOY = "buoy deploy web --each './deploy.sh {address}'"
 SHOP_SERVERS = f"--server {CLIENT}:8083 {CLIENT}:8084"
@@ -261,22 +258,6 @@ def test_deploy_brings_back_no_server_that_an_operator_took_out():
     said = refused(second, "buoy deploy web --each 'buoy server maint web/{server}'", status=2)
     assert "somebody has taken web/web2 out" in said
     assert list(states(second).values()) == ["MAINT", "MAINT", "MAINT", "UP"]
-
-
-@pytest.mark.parametrize("revision", from_each(RELEASES))
-def test_deploy_waits_for_the_upgrade(revision):
-    programs = [PROGRAM, release(revision)]
-
-    class HalfUpgraded(Stack):
-        def layers(self):
-            return [installed(programs.pop(0))]
-
-    # No application runs here, so a check would fail.
-    first, _ = Site(HalfUpgraded(), CONFIG[CONFIG.index("backend web\n"):].replace(" check", "")).nodes
-    for command in ("buoy deploy web --each 'touch deployed'", "buoy server remove web/web1",
-                    f"buoy site pause {WWW} --force", "buoy block 203.0.113.7 --for 1h"):
-        said = refused(first, command)
-        assert "lb2 runs an earlier release" in said and "finish the upgrade first" in said
 
 
 def test_floating_ip_leaves_a_node_whose_login_service_has_died():

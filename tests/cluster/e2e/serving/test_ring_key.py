@@ -1,10 +1,9 @@
 """A key, or else the node list, keeps other machines out. The machines have no systemd."""
 import functools
-import re
 
 import pytest
 
-from lab.daily import ADDRESS, BACKUP, PAGE, RESOURCES, Site
+from lab.daily import BACKUP, PAGE, RESOURCES, Site
 from lab.machine import Machine
 from lab.stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, Stack, corosync_conf, release
 from lab.system import PROGRAM, require, until
@@ -18,11 +17,8 @@ RINGS = {
     "multicast": MULTICAST,
     "multicast_none": MULTICAST.replace("interface", NONE + "interface"),
     "list": corosync_conf(PAIR, encrypted=False).replace(NONE, ""),
-    "list_ipv6": corosync_conf({"lb1": "fd07::11", "lb2": "fd07::12"}, encrypted=False).replace(NONE, ""),
     "list_none": corosync_conf(PAIR, f"transport: udp\n{GROUP}", encrypted=False),
 }
-CHECK = "/root/new check --upgrade"
-CLIENT = f"while [ ! -e $0 ]; do curl -sm3 --noproxy '*' {ADDRESS} || echo failed; echo; sleep 0.02; done"
 needs_the_release = pytest.mark.prepare(call=functools.partial(release, LAST_WITHOUT_A_DEFAULT_KEY))
 
 
@@ -34,8 +30,6 @@ class Ring(Stack):
         self.conf, self.key_of = conf, key_of
 
     def start(self, node, conf):
-        if "fd07::" in self.conf:
-            node.ip(f"address add fd07::1{node.number}/64 dev eth0 nodad")
         node.write(COROSYNC_CONF, self.conf)
         if key := self.key_of(node):
             node.write(AUTHKEY, key, 0o400)
@@ -54,10 +48,6 @@ def new_machine(site, number):
 
 def dropped(node, reason):
     return f"drop.{reason}" in node.shell("corosync-cmapctl -m stats; corosync-cmapctl")
-
-
-def own_key(node):
-    return bytes([node.number]) * 256
 
 
 @pytest.mark.parametrize("ring, theirs, reason", [
@@ -99,68 +89,6 @@ def test_second_init_makes_no_second_key():
     assert "/etc/corosync/authkey" in second.attempt("buoy migrate")[1]
     status, said = second.attempt("buoy init --no-invite --crm cluster.crm")
     assert status == 1 and "10.7.0.11 runs already" in said and not second.file(AUTHKEY).exists(), said
-
-
-def upgrade(site):
-    for node in site.nodes:
-        node.shell(f"{CHECK} && /root/new install --prefix /usr && systemctl restart buoy", 90)
-        Stack().await_members(site.nodes)
-        site.await_ok()
-
-
-def stop(node, cause):
-    status, said = node.attempt(CHECK)
-    assert status == 1 and cause in said, said
-    return said
-
-
-def cure(site, cause):
-    """The check stops at each step of its cure, and at the mistakes in them."""
-    first, second = site.nodes
-    said = stop(first, cause)
-    lines = "".join(re.findall(r"(?m)^ +(crypto_\w+: \w+\n)", said))
-    make_key, reload = re.findall(r"On one node[a-z ]*: buoy (.*)", said)
-    first.shell(f"/root/new {make_key}")
-    for node in site.nodes:
-        conf = node.file(COROSYNC_CONF).read_text().replace(NONE, "")
-        node.write(COROSYNC_CONF, conf.replace("version: 2\n", f"version: 2\n{lines}"))
-    stop(first, "not reloaded")
-    first.shell(f"/root/new {reload}")
-    stop(first, "differ between the nodes")
-    first.shell(f"/root/new {make_key}")
-    second.write(AUTHKEY, first.file(AUTHKEY).read_bytes(), 0o400)
-    first.shell(f"/root/new {reload}")
-
-
-@needs_the_release
-@pytest.mark.parametrize("ring, key_of, cause", [
-    ("multicast", own_key, "has no crypto_cipher"), ("list_ipv6", lambda _: None, "no such file"),
-    ("multicast_none", own_key, "without a nodelist"), ("list_none", own_key, None)])
-def test_upgrade_of_a_ring_without_a_key(ring, key_of, cause, tmp_path):
-    site = Site(Ring(RINGS[ring], key_of, release(LAST_WITHOUT_A_DEFAULT_KEY)))
-    for node in site.nodes:
-        node.write("/root/new", PROGRAM.read_bytes(), 0o755)
-    client = site.client.spawn("sh", "-c", CLIENT, tmp_path / "end")
-    if cause:
-        cure(site, cause)
-    upgrade(site)
-    (tmp_path / "end").touch()
-    answers = client.stdout.read().split()
-    print(len(answers), "requests")
-    assert set(answers) == {"former"}
-    site.nodes[0].shell(CHECK)
-
-
-@needs_the_release
-@pytest.mark.parametrize("ring", ["list", "multicast"])
-def test_stopped_node_is_not_upgraded_beside_a_ring_without_a_key(ring):
-    site = Site(Ring(RINGS[ring], own_key, release(LAST_WITHOUT_A_DEFAULT_KEY)))
-    first, second = site.nodes
-    second.write("/root/new", PROGRAM.read_bytes(), 0o755)
-    second.shell("systemctl stop buoy")
-    stop(second, "runs without a key")
-    first.shell("systemctl stop buoy")
-    assert "no other node responds" in second.shell(f"{CHECK} 2>&1")
 
 
 @needs_the_release

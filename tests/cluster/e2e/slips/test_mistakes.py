@@ -1,4 +1,4 @@
-"""A line that the last release has served, and that is an error now, lets no request pass and is not hidden."""
+"""A line that 0.9.0 has served, and that is an error now, lets no request pass and is not hidden."""
 import contextlib
 import functools
 
@@ -8,9 +8,10 @@ from lab.manual.site import FLOATING
 from lab.slips import setups
 from lab.slips.scene import Scene
 from lab.slips.setups import INIT, URL, WEB
-from lab.stack import HAPROXY_CFG, RELEASES, release
+from lab.stack import HAPROXY_CFG, Stack, release
 from lab.system import PROGRAM, require
 
+LAST_THAT_IGNORED_IT = "6399b30e"
 MISTYPED = WEB + ".if version_atleast(3.0)\n  http-request dney if { path /admin }\n.endif\n"
 
 
@@ -20,27 +21,29 @@ def scene():
         yield made
 
 
-@pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
+@pytest.mark.prepare(call=functools.partial(release, LAST_THAT_IGNORED_IT))
 def test_mistyped_rule_stops_the_upgrade_or_is_named(scene):
     scene.add()
-    scene.write("/usr/bin/buoy", release(RELEASES[-1]).read_bytes(), 0o755)
+    scene.write("/usr/bin/buoy", release(LAST_THAT_IGNORED_IT).read_bytes(), 0o755)
     setups.start_web(scene)
     scene.clients.visit(URL)
     active, passive = scene.await_ok()
     active.write(HAPROXY_CFG, MISTYPED)
     active.shell("buoy apply")
+    for node in passive, active:
+        node.shell("systemctl stop buoy; buoy drain --now; true")
     scene.write("/usr/bin/buoy", PROGRAM.read_bytes(), 0o755)
-    assert passive.attempt("buoy check --upgrade")[0] == 1
-    passive.shell("systemctl stop buoy")
-    assert passive.attempt("buoy check --upgrade")[0] == 1
+    status, text = passive.attempt("buoy check --upgrade")
+    assert status == 1 and "refuses the configuration" in text, text
 
     def says(words):
         status, text = passive.attempt("buoy status")
         return status != 0 and words in text
 
-    passive.shell("systemctl start buoy")
-    require(60, lambda: says(f"on {passive.name} rejects all traffic"), "the standby's closed proxy is named", 1)
-    active.shell("systemctl restart buoy")
+    # That release cannot run beside this one, so only a start of all nodes gets past the check.
+    for node in active, passive:
+        node.shell("systemctl start buoy")
+    require(90, lambda: len(Stack().online(passive)) == 2, "both nodes are online", 1)
     require(60, lambda: says("CRITICAL") and says("rejects all traffic"), "the outage is named", 1)
     assert not scene.is_served_within(2)
     passive.write(HAPROXY_CFG, WEB)
@@ -48,11 +51,11 @@ def test_mistyped_rule_stops_the_upgrade_or_is_named(scene):
     assert scene.is_served_within(10)
 
 
-@pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
+@pytest.mark.prepare(call=functools.partial(release, LAST_THAT_IGNORED_IT))
 def test_mistyped_rule_in_the_revision_stops_the_upgrade(scene):
     scene.layout = "linked"
     nodes = scene.add()
-    scene.write("/usr/bin/buoy", release(RELEASES[-1]).read_bytes(), 0o755)
+    scene.write("/usr/bin/buoy", release(LAST_THAT_IGNORED_IT).read_bytes(), 0o755)
     setups.start_web(scene, MISTYPED)
     scene.clients.visit(URL)
     active, _ = scene.await_ok()

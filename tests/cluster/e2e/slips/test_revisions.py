@@ -13,7 +13,7 @@ from lab.slips import setups
 from lab.slips.authority import DAY, DOMAIN, issue
 from lab.slips.scene import Scene, is_stopped
 from lab.slips.setups import PEM, WEB
-from lab.stack import HAPROXY_CFG, RELEASES, release, runtime
+from lab.stack import HAPROXY_CFG, RELEASES, release
 from lab.system import each, now, require
 
 DENY, WITHOUT_REVISIONS = WEB + "  http-request deny\n", "bc45cb08"
@@ -332,71 +332,24 @@ def test_revisions_beside_the_last_release(scene):
     setups.web(scene)
     nodes[0].write(HAPROXY_CFG, changed(31))
     nodes[0].shell("buoy apply")
+    restart_with(nodes[1], current)
 
-    # The upgrade begins with what is loaded, and follows what the other node loads meanwhile.
-    nodes[1].write(HAPROXY_CFG, DENY)
-    nodes[1].write("/usr/bin/buoy", current, 0o755)
-    nodes[1].shell("systemctl restart buoy")
-    await_status(nodes[1], f"{nodes[1].name} has not committed", 60)
-    for node in nodes:
+    # Each release commits, and each one serves, while the other follows.
+    for seconds, node in enumerate(nodes, 32):
+        node.write(HAPROXY_CFG, changed(seconds))
+        node.shell("buoy apply")
+        assert all_have(scene, HAPROXY_CFG, changed(seconds))
+    for seconds, node in enumerate(nodes, 34):
         node.attempt(f"buoy move {node.name}")
         assert scene.await_service()[0] is node and scene.is_served_within(10)
-    for node in nodes:
-        node.write(HAPROXY_CFG, changed(32))
-        assert "finish the upgrade first" in refusal(node, "buoy apply")
-    assert "finish the upgrade first" in refusal(nodes[1], "buoy reload")
-    nodes[0].write(HAPROXY_CFG, changed(31))
-    nodes[1].write(HAPROXY_CFG, changed(31))
-    nodes[1].attempt(f"buoy move {nodes[0].name}")
-    nodes[0].write(HAPROXY_CFG, changed(33))
-    nodes[0].shell("buoy reload")
-    require(30, lambda: all_have(scene, HAPROXY_CFG, changed(33)), "the upgraded node follows")
+        scene.await_ok()
+        node.write(HAPROXY_CFG, text := changed(seconds))
+        node.shell("buoy reload")
+        require(30, functools.partial(all_have, scene, HAPROXY_CFG, text), "the other node follows")
 
     restart_with(nodes[0], current)
     nodes[0].shell("buoy apply --undo")
-    assert all_have(scene, HAPROXY_CFG, changed(31))
-
-
-@pytest.mark.prepare(call=functools.partial(release, RELEASES[-1]))
-def test_upgrade_is_refused_if_it_would_change_what_is_loaded(scene):
-    def check(node):
-        return node.attempt("/usr/bin/buoy-next check --upgrade")
-
-    def await_check(node, code, text=""):
-        require(30, lambda: (found := check(node))[0] == code and text in found[1], f"{node.name}: {code}, {text}", 1)
-
-    nodes, listed = scene.add(), "/etc/haproxy/job.map"
-    scene.write("/usr/bin/buoy-next", current := nodes[0].file("/usr/bin/buoy").read_bytes(), 0o755)
-    scene.write("/usr/bin/buoy", release(RELEASES[-1]).read_bytes(), 0o755)
-    scene.write(listed, "k 0\n")
-    cfg = f"{WEB}  http-response set-header x-job %[str(k),map({listed})]\n"
-    active, passive = setups.web(scene, cfg)
-    require(30, lambda: revisions(active), "a revision is recorded")
-
-    # A draft is no obstacle.
-    for node in nodes:
-        node.write(HAPROXY_CFG, cfg + "  http-request deny\n")
-        node.write(listed, "k 1\n")
-    for node in nodes:
-        await_check(node, 0)
-    scene.write(HAPROXY_CFG, cfg)
-    runtime(active, f"set map {listed} k 1")
-    await_check(active, 1, "buoy reload")
-    active.shell("buoy reload")
-    await_check(active, 0)
-
-    passive.write(HAPROXY_CFG, cfg + "  http-response set-header x-own 1\n")
-    for node in nodes:
-        await_check(node, 1, "local-files")
-    active.shell(re.search("crm resource meta .*", check(active)[1])[0])
-    for node in passive, active:
-        await_check(node, 0)
-        node.write("/usr/bin/buoy", current, 0o755)
-        node.shell("systemctl restart buoy")
-        scene.await_ok()
-    for node in nodes:
-        headers = node.shell(f"curl -skD- --noproxy '*' -o/dev/null https://{scene.addresses[node]}/")
-        assert "x-job: 1" in headers and ("x-own" in headers) == (node is passive), headers
+    assert all_have(scene, HAPROXY_CFG, changed(34))
 
 
 def test_edit_that_is_taken_back_during_its_commit_stays_on_the_disk(scene):
