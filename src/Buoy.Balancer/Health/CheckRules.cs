@@ -63,7 +63,7 @@ public sealed record CheckRulesConfig
 }
 
 /// <summary>One rule of a check (configuration manual 4.2 <c>tcp-check</c>, <c>http-check</c>).</summary>
-public abstract record CheckStep
+public closed record CheckStep
 {
     /// <summary>The rule's <c>comment</c> argument, or null.</summary>
     public string? Comment { get; init; }

@@ -187,44 +187,58 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     {
         while (++_at < script.Steps.Count)
         {
-            switch (script.Steps[_at])
+            if (Run(script.Steps[_at]) is { } effect)
             {
-                case CheckConnect c:
-                    _connected = false;
-                    _isHandshaking = false;
-                    _encrypted = false;
-                    return new(CheckAction.Connect, WithEvaluatedPort(c));
-                case CheckSetVariable set:
-                    UpdateSamples();
-                    Samples?.Set(set);
-                    break;
-                case CheckUnsetVariable unset:
-                    Samples?.Unset(unset.Name);
-                    break;
-                case CheckSend { Text: { } text } s:
-                    if (EvaluateBytes(text, s.Hexadecimal) is not { } made)
-                    {
-                        return Fail(CheckStatus.L7Response, 0,
-                            HaproxyTexts.SendFormatFailed(Number));
-                    }
-
-                    if (made.Length > 0)
-                    {
-                        return new(CheckAction.Send, Data: made);
-                    }
-
-                    break;
-                case CheckSend s when s.Data.Length > 0 || script.PassesInSilence:
-                    return new(CheckAction.Send, Data: s.Data);
-                case CheckHttpSend h:
-                    return new(CheckAction.Send, Data: HttpCheckRequest.Build(
-                        h, script.SendState ? state() : null, Samples, script.HeaderCase));
-                case CheckExpect e:
-                    return MatchExpect(e);
+                return effect;
             }
         }
 
         return script.PassesInSilence ? new(CheckAction.Read) : Passed();
+    }
+
+    /// <summary>Returns null if the rule needs no action, so that the next one follows at once.</summary>
+    private CheckEffect? Run(CheckStep step) => step switch
+    {
+        CheckConnect c => Connect(c),
+        CheckSetVariable set => SetVariable(set),
+        CheckUnsetVariable unset => UnsetVariable(unset),
+        CheckSend { Text: { } text } s => SendEvaluated(text, s.Hexadecimal),
+        CheckSend s when s.Data.Length > 0 || script.PassesInSilence => new CheckEffect(CheckAction.Send, Data: s.Data),
+        CheckHttpSend h => new CheckEffect(CheckAction.Send,
+            Data: HttpCheckRequest.Build(h, script.SendState ? state() : null, Samples, script.HeaderCase)),
+        CheckExpect e => MatchExpect(e),
+        CheckSend or CheckComment => null,
+    };
+
+    private CheckEffect Connect(CheckConnect rule)
+    {
+        _connected = false;
+        _isHandshaking = false;
+        _encrypted = false;
+        return new(CheckAction.Connect, WithEvaluatedPort(rule));
+    }
+
+    private CheckEffect? SetVariable(CheckSetVariable rule)
+    {
+        UpdateSamples();
+        Samples?.Set(rule);
+        return null;
+    }
+
+    private CheckEffect? UnsetVariable(CheckUnsetVariable rule)
+    {
+        Samples?.Unset(rule.Name);
+        return null;
+    }
+
+    private CheckEffect? SendEvaluated(CheckText text, bool hexadecimal)
+    {
+        if (EvaluateBytes(text, hexadecimal) is not { } made)
+        {
+            return Fail(CheckStatus.L7Response, 0, HaproxyTexts.SendFormatFailed(Number));
+        }
+
+        return made.Length > 0 ? new CheckEffect(CheckAction.Send, Data: made) : null;
     }
 
     /// <summary>

@@ -52,7 +52,7 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
         CheckHttpSend http => http.Uri?.Format is not null || http.Body?.Format is not null
             || http.Headers.Any(h => h.Value.Format is not null),
         CheckExpect expect => HasExpressions(expect),
-        _ => false,
+        CheckComment => false,
     });
 
     private static bool HasExpressions(CheckExpect e)

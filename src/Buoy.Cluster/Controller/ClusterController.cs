@@ -181,61 +181,25 @@ public sealed class ClusterController
         _context.Now = now;
         _state.StartedAt ??= now.Ms;
         _context.Effects.Clear();
-        switch (e)
+        Action handle = e switch
         {
-            case ViewInstalled v:
-                _agreement.OnView(v);
-                break;
-            case QuorumChanged q:
-                _parts.Quorum.OnQuorum(q.Quorate);
-                break;
-            case MessageDelivered m:
-                OnMessage(m.Sender, m.Payload.Span);
-                break;
-            case OperationEnded o:
-                if (!_parts.Fencing.OnCallEnded(o))
-                {
-                    _parts.Runner.OnEnded(o);
-                }
-
-                break;
-            case ControlRequested c:
-                _parts.Requests.Ask(c.RequestId, c.Request);
-                break;
-            case ControlClientGone g:
-                _parts.Waiters.Forget(g.RequestId);
-                _parts.HeldChanges.Forget(g.RequestId);
-                break;
-            case ShutdownRequested:
-                _parts.Shutdown.Begin(null);
-                break;
-            case TimerFired:
-                OnTimer();
-                break;
-            case TurnEnded:
-                _context.IsTurnRequested = false;
-                _parts.Planner.OnTurnEnded();
-                break;
-            case CibPersisted p:
-                _parts.Persistence.OnPersisted(p);
-                break;
-            case FailureOver f:
-                _parts.Cleanup.ReportFailureOver(f);
-                break;
-            case StepSeen s when IsRecording(now.Ms):
-                _context.Send(new StepMessage(s.What));
-                break;
-            case StepSeen:
-                break;
-            case AddressRelinquished back:
-                _parts.Failovers.OnGivenBack(back.Resource);
-                break;
-            case OutageSeen o:
-                _parts.Failovers.NoteOutage(o);
-                break;
-            default:
-                throw new ArgumentException($"unknown event {e.GetType().Name}", nameof(e));
-        }
+            ViewInstalled v => () => _agreement.OnView(v),
+            QuorumChanged q => () => _parts.Quorum.OnQuorum(q.Quorate),
+            MessageDelivered m => () => OnMessage(m.Sender, m.Payload.Span),
+            OperationEnded o => () => OnOperationEnded(o),
+            ControlRequested c => () => _parts.Requests.Ask(c.RequestId, c.Request),
+            ControlClientGone g => () => ForgetRequest(g.RequestId),
+            ShutdownRequested => () => _parts.Shutdown.Begin(null),
+            TimerFired => OnTimer,
+            TurnEnded => OnTurnEnded,
+            CibPersisted p => () => _parts.Persistence.OnPersisted(p),
+            FailureOver f => () => _parts.Cleanup.ReportFailureOver(f),
+            StepSeen s when IsRecording(now.Ms) => () => _context.Send(new StepMessage(s.What)),
+            StepSeen => static () => { },
+            AddressRelinquished back => () => _parts.Failovers.OnGivenBack(back.Resource),
+            OutageSeen o => () => _parts.Failovers.NoteOutage(o),
+        };
+        handle();
 
         if (_parts.HeldChanges.Any)
         {
@@ -245,6 +209,26 @@ public sealed class ClusterController
         _parts.Fencing.Watchdogs.NoteQuorum();
         UpdateWake();
         return _context.Effects.ToArray();
+    }
+
+    private void OnOperationEnded(OperationEnded ended)
+    {
+        if (!_parts.Fencing.OnCallEnded(ended))
+        {
+            _parts.Runner.OnEnded(ended);
+        }
+    }
+
+    private void ForgetRequest(long id)
+    {
+        _parts.Waiters.Forget(id);
+        _parts.HeldChanges.Forget(id);
+    }
+
+    private void OnTurnEnded()
+    {
+        _context.IsTurnRequested = false;
+        _parts.Planner.OnTurnEnded();
     }
 
     private void OnMessage(uint sender, ReadOnlySpan<byte> payload)
@@ -309,77 +293,49 @@ public sealed class ClusterController
     /// <summary>Every member comes here with the same messages in the same order.</summary>
     private void Process(uint sender, ClusterMessage m)
     {
-        switch (m)
+        Action process = m switch
         {
-            case ApplyMessage a when !_parts.Renaming.RepeatsInPlaceOf(a):
-                _parts.Changes.OnApply(a);
-                break;
-            case ActionMessage a:
-                _parts.Actions.OnAction(sender, a);
-                break;
-            case ResultMessage r:
-                _parts.Results.OnResult(r);
-                break;
-            case IdleMessage i:
-                if (_parts.Replica.OnIdle(sender, i))
-                {
-                    _parts.Failovers.Close();
-                    _parts.Addresses.OnIdle();
-                    _parts.Waiters.OnIdle();
-                }
+            ApplyMessage a when !_parts.Renaming.RepeatsInPlaceOf(a) => () => _parts.Changes.OnApply(a),
+            ApplyMessage => static () => { },
+            ActionMessage a => () => _parts.Actions.OnAction(sender, a),
+            ResultMessage r => () => _parts.Results.OnResult(r),
+            IdleMessage i => () => OnIdle(sender, i),
+            CleanupMessage c => () => _parts.Cleanup.OnCleanup(c),
+            FailureOverMessage f => () => _parts.Cleanup.OnFailureOver(f),
+            ShutdownMessage s => () => _parts.Shutdown.OnMessage(s),
+            EstablishMessage e => () => _parts.Startup.OnEstablish(e.At),
+            QuorumMessage q => () => _parts.Quorum.OnMessage(q),
+            ResyncMessage => () => _parts.Replica.OnResync(sender),
+            WrittenMessage w => () => _parts.Persistence.OnWritten(sender, w.Version),
+            StepMessage s => () =>
+                _parts.Failovers.NoteStep(s with { What = $"{s.What} on {_context.NameOf(sender)}" }),
+            AttributeMessage a => () => _parts.Attributes.OnChange(a),
+            AttributeWriteMessage a => () => _parts.Attributes.OnWrite(a),
+            FenceMessage f => () => _parts.Fencing.OnFenceRequest(f),
+            FenceOrderMessage f => () => _parts.Fencing.OnOrder(f),
+            FenceStepMessage f => () => _parts.Fencing.OnStep(f),
+            FenceDoneMessage f => () => _parts.Fencing.OnDone(f),
+            FenceForgetMessage f => () => _parts.Fencing.OnForget(f),
 
-                break;
-            case CleanupMessage c:
-                _parts.Cleanup.OnCleanup(c);
-                break;
-            case FailureOverMessage f:
-                _parts.Cleanup.OnFailureOver(f);
-                break;
-            case ShutdownMessage s:
-                _parts.Shutdown.OnMessage(s);
-                break;
-            case EstablishMessage e:
-                _parts.Startup.OnEstablish(e.At);
-                break;
-            case QuorumMessage q:
-                _parts.Quorum.OnMessage(q);
-                break;
-            case ResyncMessage:
-                _parts.Replica.OnResync(sender);
-                break;
-            case WrittenMessage w:
-                _parts.Persistence.OnWritten(sender, w.Version);
-                break;
-            case StepMessage s:
-                _parts.Failovers.NoteStep(s with { What = $"{s.What} on {_context.NameOf(sender)}" });
-                break;
-            case AttributeMessage a:
-                _parts.Attributes.OnChange(a);
-                break;
-            case AttributeWriteMessage a:
-                _parts.Attributes.OnWrite(a);
-                break;
-            case FenceMessage f:
-                _parts.Fencing.OnFenceRequest(f);
-                break;
-            case FenceOrderMessage f:
-                _parts.Fencing.OnOrder(f);
-                break;
-            case FenceStepMessage f:
-                _parts.Fencing.OnStep(f);
-                break;
-            case FenceDoneMessage f:
-                _parts.Fencing.OnDone(f);
-                break;
-            case FenceForgetMessage f:
-                _parts.Fencing.OnForget(f);
-                break;
-        }
+            // OnMessage handles these at once, because the other messages wait for them.
+            StateMessage or CibMessage => static () => { },
+        };
+        process();
 
         if (m is not (WrittenMessage or StepMessage))
         {
             // The two excluded messages are not counted, because they change no replicated state.
             _state.Applied++;
+        }
+    }
+
+    private void OnIdle(uint sender, IdleMessage idle)
+    {
+        if (_parts.Replica.OnIdle(sender, idle))
+        {
+            _parts.Failovers.Close();
+            _parts.Addresses.OnIdle();
+            _parts.Waiters.OnIdle();
         }
     }
 

@@ -33,7 +33,7 @@ namespace Buoy.Cluster.Controller;
 [JsonDerivedType(typeof(FenceStepMessage), "fence-step")]
 [JsonDerivedType(typeof(FenceDoneMessage), "fence-done")]
 [JsonDerivedType(typeof(FenceForgetMessage), "fence-forget")]
-public abstract record ClusterMessage;
+public closed record ClusterMessage;
 
 /// <summary>
 /// The state that each member multicasts when a new view is installed. Make no further field required:

@@ -16,7 +16,7 @@ public readonly record struct ControllerTime(long Ms, DateTimeOffset Wall, long 
 }
 
 /// <summary>Something that happened to this node.</summary>
-public abstract record ControllerEvent;
+public closed record ControllerEvent;
 
 /// <summary>
 /// A new membership view (Totem's regular configuration), with the votes that votequorum expects, or 0 if they are
@@ -84,7 +84,10 @@ public sealed record FailureOver(string ResourceId, bool IsKnown = true) : Contr
 public sealed record CibPersisted(long Sequence, string? Error) : ControllerEvent;
 
 /// <summary>Something the host must do.</summary>
-public abstract record ControllerEffect;
+public closed record ControllerEffect;
+
+/// <summary>An effect that needs the files or sockets of the daemon's process.</summary>
+public closed record IoEffect : ControllerEffect;
 
 /// <summary>Send to all members, this one included, in total order.</summary>
 public sealed record Multicast(byte[] Payload) : ControllerEffect;
@@ -99,7 +102,7 @@ public sealed record CancelOperation(string ResourceId, string Task, long Interv
 public sealed record CancelAllOperations(string ResourceId) : ControllerEffect;
 
 /// <summary>Answer a local tool.</summary>
-public sealed record RespondToControl(long RequestId, ControlResponse Response) : ControllerEffect;
+public sealed record RespondToControl(long RequestId, ControlResponse Response) : IoEffect;
 
 /// <summary>
 /// Wake the controller at this time of the monotonic clock, or never if it is null. It replaces any earlier request.
@@ -110,30 +113,30 @@ public sealed record WakeAt(long? Ms) : ControllerEffect;
 public sealed record RequestTurn : ControllerEffect;
 
 /// <summary>Write the configuration to disk; <see cref="CibPersisted"/> with the same sequence follows.</summary>
-public sealed record PersistCib(long Sequence, string Xml) : ControllerEffect;
+public sealed record PersistCib(long Sequence, string Xml) : IoEffect;
 
 /// <summary>Store a resource's parameters for the daemon's next run, before the next effect is carried out.</summary>
 public sealed record StoreParameters(string ResourceId, IReadOnlyList<Transitions.ParameterSet> Sets)
-    : ControllerEffect;
+    : IoEffect;
 
 /// <summary>Leave the ring cleanly, then exit with this status.</summary>
 public sealed record LeaveAndExit(int Status) : ControllerEffect;
 
 /// <summary>Make another member's daemon exit, as corosync-cfgtool -k does.</summary>
-public sealed record ExpelMember(uint NodeId) : ControllerEffect;
+public sealed record ExpelMember(uint NodeId) : IoEffect;
 
 /// <summary>
 /// Exit at once with this status, because the other nodes consider this one down. No resource is stopped, and no
 /// floating IP's lease is renewed.
 /// </summary>
 /// <param name="Panic">The whole machine shall go down (fence-reaction=panic).</param>
-public sealed record ExitFenced(int Status, bool Panic) : ControllerEffect;
+public sealed record ExitFenced(int Status, bool Panic) : IoEffect;
 
 /// <summary>Run an alert agent, and ignore its result. <paramref name="At"/> is the time of the event.</summary>
-public sealed record RunAlert(AlertCall Call, DateTimeOffset At) : ControllerEffect;
+public sealed record RunAlert(AlertCall Call, DateTimeOffset At) : IoEffect;
 
 /// <summary>Log an event. <see cref="LogSentences"/> has its words.</summary>
-internal sealed record LogRecord(LogEvent Event) : ControllerEffect;
+internal sealed record LogRecord(LogEvent Event) : IoEffect;
 
 /// <summary>What a log line of the controller is about; the host's catalogue gives each its stable id and
 /// level.</summary>

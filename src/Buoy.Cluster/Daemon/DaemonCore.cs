@@ -227,56 +227,52 @@ internal sealed class DaemonCore : IDisposable
 
     private void Carry(ControllerEffect effect)
     {
-        switch (effect)
+        Action carry = effect switch
         {
-            case Multicast m:
-                MessageParts.Split(m.Payload).ToList().ForEach(Send);
-                break;
-            case ExecuteOperation x:
-                _executor.Execute(x.Request, r =>
-                {
-                    _restarts.Note(x.Request, r.Rc, _loop.Now);
-                    Feed(new OperationEnded(x.CallId, r));
-                });
-                break;
-            case CancelOperation c:
-                _executor.Cancel(c.ResourceId, c.Task, c.IntervalMs);
-                break;
-            case CancelAllOperations c:
-                _executor.CancelAll(c.ResourceId);
-                break;
-            case WakeAt w:
-                _timer?.Cancel();
-                _timer = w.Ms is { } due
-                    ? _loop.Schedule(due - _loop.Now, () => Feed(new TimerFired()))
-                    : null;
-                break;
-            case RequestTurn:
-                // A timer with no delay fires after the file descriptors and the posted work of this same loop
-                // iteration.
-                _loop.Schedule(0, () => Feed(new TurnEnded()));
-                break;
-            case PersistCib:
-                _guard?.OnTurn();
-                _host.Carry(effect);
-                break;
-            case ExitFenced end:
-                _events.End();
-                _addresses?.SetDenied("this node was fenced");
-                if (end.Panic)
-                {
-                    _host.Carry(effect);
-                }
+            Multicast m => () => MessageParts.Split(m.Payload).ToList().ForEach(Send),
+            ExecuteOperation x => () => Execute(x),
+            CancelOperation c => () => _executor.Cancel(c.ResourceId, c.Task, c.IntervalMs),
+            CancelAllOperations c => () => _executor.CancelAll(c.ResourceId),
+            WakeAt w => () => SetTimer(w.Ms),
 
-                _host.Exit(end.Status, inOrder: false);
-                break;
-            case LeaveAndExit exit:
-                LeaveWhenHandedOver(exit.Status);
-                break;
-            default:
-                _host.Carry(effect);
-                break;
+            // A timer with no delay fires after the file descriptors and the posted work of this same loop iteration.
+            RequestTurn => () => _loop.Schedule(0, () => Feed(new TurnEnded())),
+            PersistCib p => () => Persist(p),
+            ExitFenced end => () => ExitAtOnce(end),
+            LeaveAndExit exit => () => LeaveWhenHandedOver(exit.Status),
+            IoEffect io => () => _host.Carry(io),
+        };
+        carry();
+    }
+
+    private void Execute(ExecuteOperation operation) => _executor.Execute(operation.Request, result =>
+    {
+        _restarts.Note(operation.Request, result.Rc, _loop.Now);
+        Feed(new OperationEnded(operation.CallId, result));
+    });
+
+    private void SetTimer(long? dueMs)
+    {
+        _timer?.Cancel();
+        _timer = dueMs is { } due ? _loop.Schedule(due - _loop.Now, () => Feed(new TimerFired())) : null;
+    }
+
+    private void Persist(PersistCib cib)
+    {
+        _guard?.OnTurn();
+        _host.Carry(cib);
+    }
+
+    private void ExitAtOnce(ExitFenced end)
+    {
+        _events.End();
+        _addresses?.SetDenied("this node was fenced");
+        if (end.Panic)
+        {
+            _host.Carry(end);
         }
+
+        _host.Exit(end.Status, inOrder: false);
     }
 
     /// <summary>

@@ -219,27 +219,17 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt, Ac
     {
         _effects.Clear();
         _signs = signs;
-        switch (e)
+        Action handle = e switch
         {
-            case WitnessConfigured s:
-                OnSet(s, now);
-                break;
-            case WitnessView v:
-                OnView(v, now);
-                break;
-            case BaseQuorumChanged q:
-                _view = _view with { Quorate = q.Quorate };
-                break;
-            case RingSilence s:
-                _silent = s.Silent;
-                break;
-            case WitnessResponded a:
-                OnResponse(a.Response, now);
-                break;
-            case MemberReaches m:
-                OnMember(m);
-                break;
-        }
+            WitnessConfigured s => () => OnSet(s, now),
+            WitnessView v => () => OnView(v, now),
+            BaseQuorumChanged q => () => _view = _view with { Quorate = q.Quorate },
+            RingSilence s => () => _silent = s.Silent,
+            WitnessResponded a => () => OnResponse(a.Response, now),
+            MemberReaches m => () => OnMember(m),
+            WitnessTick => static () => { },
+        };
+        handle();
 
         Ask(now);
         Report(now);

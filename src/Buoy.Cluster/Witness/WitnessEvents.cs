@@ -3,7 +3,7 @@ using Buoy.Membership;
 namespace Buoy.Cluster.Witness;
 
 /// <summary>An input event of <see cref="WitnessClient"/>.</summary>
-public abstract record WitnessEvent;
+public closed record WitnessEvent;
 
 /// <summary>The witness was added, changed or removed in the configuration.</summary>
 /// <param name="Exists">True if a witness is configured.</param>
@@ -56,7 +56,7 @@ public readonly record struct WitnessFacts(PeerLiveness Peer, bool Holds)
 }
 
 /// <summary>Something the host must do.</summary>
-public abstract record WitnessEffect;
+public closed record WitnessEffect;
 
 /// <summary>Send this to the witness.</summary>
 public sealed record QueryWitness(WitnessRequest Request) : WitnessEffect;

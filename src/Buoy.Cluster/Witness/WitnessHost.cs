@@ -245,22 +245,20 @@ internal sealed class WitnessHost : IDisposable
 
     private void Carry(WitnessEffect effect)
     {
-        switch (effect)
+        Action carry = effect switch
         {
-            case QueryWitness a:
-                _link?.Ask(a.Request);
-                break;
-            case ReportReach t:
-                _unsentReport = t;
-                NotifyMembers();
-                ReportState(t.Reaches ? $"witness {_name}: reached" : $"witness {_name}: not reached for a while");
-                break;
-            case QuorumJudged q:
-                _judged(q.Quorate);
-                break;
-            default:
-                throw new InvalidOperationException($"unknown effect {effect.GetType().Name}");
-        }
+            QueryWitness a => () => _link?.Ask(a.Request),
+            ReportReach report => () => OnReach(report),
+            QuorumJudged q => () => _judged(q.Quorate),
+        };
+        carry();
+    }
+
+    private void OnReach(ReportReach report)
+    {
+        _unsentReport = report;
+        NotifyMembers();
+        ReportState(report.Reaches ? $"witness {_name}: reached" : $"witness {_name}: not reached for a while");
     }
 
     /// <summary>Logs the state if it differs from the one that was logged last.</summary>

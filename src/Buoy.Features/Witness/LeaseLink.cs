@@ -35,16 +35,21 @@ internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessResp
     {
         foreach (var step in steps)
         {
-            if (step is LeaseResponse a)
+            Action carry = step switch
             {
-                answered(a.Response);
-                continue;
-            }
-
-            int tokenMs = _tokenMs;
-            _ = Task.Run(() => Request(step as WriteLease, tokenMs))
-                .ContinueWith(done => loop.Post(() => OnEnded(done)), TaskScheduler.Default);
+                LeaseResponse a => () => answered(a.Response),
+                ReadLease => () => BeginRequest(null),
+                WriteLease write => () => BeginRequest(write),
+            };
+            carry();
         }
+    }
+
+    private void BeginRequest(WriteLease? write)
+    {
+        int tokenMs = _tokenMs;
+        _ = Task.Run(() => Request(write, tokenMs))
+            .ContinueWith(done => loop.Post(() => OnEnded(done)), TaskScheduler.Default);
     }
 
     /// <summary>

@@ -70,35 +70,35 @@ internal sealed class QdeviceHost : IQuorumProvider
     {
         foreach (var effect in effects)
         {
-            switch (effect)
+            Action carry = effect switch
             {
-                case QdeviceConnect:
-                    _ = Connect();
-                    break;
-                case QdeviceSend s:
-                    _connection?.Send(s.Message);
-                    break;
-                case QdeviceSecure:
-                    _connection?.Secure();
-                    break;
-                case QdeviceDisconnect d:
-                    LogOnce(true, $"quorum device {_settings.Host}: {d.Why}");
-                    _connection?.Dispose();
-                    _connection = null;
-                    break;
-                case QdeviceCast c:
-                    if (_core.State == QdeviceState.Ready)
-                    {
-                        LogOnce(false, $"quorum device {_settings.Host}: votes for "
-                            + (c.Casts ? "this node" : "another one"));
-                    }
-
-                    _ring.SetDevice(new QuorumDevice(true, true, c.Casts, false, c.Ring));
-                    break;
-            }
+                QdeviceConnect => () => _ = Connect(),
+                QdeviceSend s => () => _connection?.Send(s.Message),
+                QdeviceSecure => () => _connection?.Secure(),
+                QdeviceDisconnect d => () => Disconnect(d.Why),
+                QdeviceCast c => () => Cast(c),
+            };
+            carry();
         }
 
         Rearm();
+    }
+
+    private void Disconnect(string why)
+    {
+        LogOnce(true, $"quorum device {_settings.Host}: {why}");
+        _connection?.Dispose();
+        _connection = null;
+    }
+
+    private void Cast(QdeviceCast vote)
+    {
+        if (_core.State == QdeviceState.Ready)
+        {
+            LogOnce(false, $"quorum device {_settings.Host}: votes for {(vote.Casts ? "this node" : "another one")}");
+        }
+
+        _ring.SetDevice(new QuorumDevice(true, true, vote.Casts, false, vote.Ring));
     }
 
     private void Rearm()

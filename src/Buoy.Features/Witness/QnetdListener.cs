@@ -119,23 +119,23 @@ internal sealed class QnetdListener : IDisposable
                 continue;
             }
 
-            switch (effect)
+            Action carry = effect switch
             {
-                case QnetdSend s:
-                    connection.Send(s.Message);
-                    break;
-                case QnetdSecure:
-                    connection.Secure();
-                    break;
-                case QnetdClose c:
-                    Console.Error.WriteLine($"buoy witness: closed a node's connection: {c.Why}");
-                    _connections.Remove(c.Client);
-                    connection.Dispose();
-                    break;
-            }
+                QnetdSend s => () => connection.Send(s.Message),
+                QnetdSecure => () => connection.Secure(),
+                QnetdClose c => () => Close(c),
+            };
+            carry();
         }
 
         Rearm();
+    }
+
+    private void Close(QnetdClose close)
+    {
+        Console.Error.WriteLine($"buoy witness: closed a node's connection: {close.Why}");
+        _connections.Remove(close.Client, out var connection);
+        connection?.Dispose();
     }
 
     private void Rearm()

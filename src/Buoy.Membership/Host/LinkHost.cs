@@ -48,27 +48,13 @@ internal sealed class LinkHost(RingNode node, RingWire wire, Action onPathChange
         monitor.TakeEffects(_effects);
         while (!node.IsClosed && _effects.TryDequeue(out var effect))
         {
-            switch (effect)
+            Action carry = effect switch
             {
-                case SendPing e:
-                    wire.SendOnLink(e.Link, e.NodeId, new LinkMessage(false, e.Link, e.Number), e.Size);
-                    break;
-                case LinkChanged e:
-                    node.Options.Log(
-                        !e.Up, $"link {e.Link} to node {e.NodeId} is {(e.Up ? "up" : "down")}: {e.Reason}");
-                    if (!e.Up && !monitor.IsReachable(e.NodeId) && wire.Transport.Links.Count > 1)
-                    {
-                        node.Warn($"node {e.NodeId} has no active links");
-                    }
-
-                    onPathChanged();
-                    break;
-                case MtuChanged e:
-                    node.Inform($"link {e.Link} to node {e.NodeId}: MTU {e.Mtu}");
-                    onPathChanged();
-                    break;
-            }
-
+                SendPing e => () => wire.SendOnLink(e.Link, e.NodeId, new LinkMessage(false, e.Link, e.Number), e.Size),
+                LinkChanged e => () => OnLinkChanged(e, monitor),
+                MtuChanged e => () => OnMtuChanged(e),
+            };
+            carry();
             monitor.TakeEffects(_effects);
         }
 
@@ -78,5 +64,22 @@ internal sealed class LinkHost(RingNode node, RingWire wire, Action onPathChange
             long due = monitor.NextDeadline;
             _timer = due == long.MaxValue ? null : node.Loop.Schedule(Math.Max(0, due - EventLoop.Now), Poll);
         }
+    }
+
+    private void OnLinkChanged(LinkChanged e, LinkMonitor monitor)
+    {
+        node.Options.Log(!e.Up, $"link {e.Link} to node {e.NodeId} is {(e.Up ? "up" : "down")}: {e.Reason}");
+        if (!e.Up && !monitor.IsReachable(e.NodeId) && wire.Transport.Links.Count > 1)
+        {
+            node.Warn($"node {e.NodeId} has no active links");
+        }
+
+        onPathChanged();
+    }
+
+    private void OnMtuChanged(MtuChanged e)
+    {
+        node.Inform($"link {e.Link} to node {e.NodeId}: MTU {e.Mtu}");
+        onPathChanged();
     }
 }

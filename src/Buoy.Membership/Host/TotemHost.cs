@@ -255,38 +255,50 @@ internal sealed class TotemHost : IDisposable
 
     private void Perform(Effect effect)
     {
-        switch (effect)
+        // Each message of the ring passes here, so the actions are static and allocate nothing.
+        Action<TotemHost, Effect> carry = effect switch
         {
-            case SendTo e when e.NodeId == _node.Id:
-                Core.OnOwnMessage(EventLoop.Now, e.Message);
-                break;
-            case SendTo e:
-                _wire.Flush();
-                _wire.Send(e.NodeId, e.Message, e.Again);
-                break;
-            case Broadcast { Message: RegularMessage regular }:
-                _wire.AddToBatch(regular);
-                break;
-            case Broadcast e:
-                _wire.Flush();
-                _wire.Send(null, e.Message, again: false);
-                break;
-            case PersistRingSeq e:
-                _seq.Use(e.Seq);
-                break;
-            case Deliver e:
-                if (!Assembler.OnContents(e.Message.SenderId, e.Message.Contents, _deliver))
-                {
-                    _node.Count("drop.pieces");
-                }
+            SendTo => static (host, e) => host.Send((SendTo)e),
+            Broadcast => static (host, e) => host.SendToAll((Broadcast)e),
+            PersistRingSeq => static (host, e) => host._seq.Use(((PersistRingSeq)e).Seq),
+            Deliver => static (host, e) => host.Assemble((Deliver)e),
+            ConfigurationChange => static (host, e) => host._sink.OnConfiguration((ConfigurationChange)e),
+            Note => static (host, e) => host.Log((Note)e),
+        };
+        carry(this, effect);
+    }
 
-                break;
-            case ConfigurationChange e:
-                _sink.OnConfiguration(e);
-                break;
-            case Note e:
-                _node.Options.Log(e.Warning, e.Text);
-                break;
+    private void Send(SendTo e)
+    {
+        if (e.NodeId == _node.Id)
+        {
+            Core.OnOwnMessage(EventLoop.Now, e.Message);
+            return;
+        }
+
+        _wire.Flush();
+        _wire.Send(e.NodeId, e.Message, e.Again);
+    }
+
+    private void SendToAll(Broadcast e)
+    {
+        if (e.Message is RegularMessage regular)
+        {
+            _wire.AddToBatch(regular);
+            return;
+        }
+
+        _wire.Flush();
+        _wire.Send(null, e.Message, again: false);
+    }
+
+    private void Assemble(Deliver e)
+    {
+        if (!Assembler.OnContents(e.Message.SenderId, e.Message.Contents, _deliver))
+        {
+            _node.Count("drop.pieces");
         }
     }
+
+    private void Log(Note e) => _node.Options.Log(e.Warning, e.Text);
 }

@@ -21,7 +21,7 @@ public sealed record LinkParameters(
     int Priority, int PingInterval, int PingTimeout, int PongCount, int PingPrecision, bool IsSpare = false);
 
 /// <summary>What the host must do after a step of the monitor, in the order listed.</summary>
-public abstract record LinkEffect;
+public closed record LinkEffect;
 
 /// <summary>Send a ping over a link.</summary>
 /// <param name="Size">

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Buoy.Membership.Qnetd;
 
 /// <summary>Something the host of a <see cref="QdeviceCore"/> must do.</summary>
-public abstract record QdeviceEffect;
+public closed record QdeviceEffect;
 
 /// <summary>Connect to the server.</summary>
 public sealed record QdeviceConnect : QdeviceEffect;

@@ -58,7 +58,7 @@ public sealed class QnetdClient(int number, string address)
 }
 
 /// <summary>Something the host must do.</summary>
-public abstract record QnetdEffect(int Client);
+public closed record QnetdEffect(int Client);
 
 /// <summary>Send this message to the client.</summary>
 public sealed record QnetdSend(int Client, QnetdMessage Message) : QnetdEffect(Client);

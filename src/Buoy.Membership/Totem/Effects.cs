@@ -1,7 +1,7 @@
 namespace Buoy.Membership.Totem;
 
 /// <summary>What the host must do after a step, in the order listed.</summary>
-public abstract record Effect;
+public closed record Effect;
 
 /// <summary>Send to one node.</summary>
 /// <param name="Again">True for a retransmission, which is sent on every link.</param>

@@ -18,7 +18,7 @@ public static class MessageCodec
         JoinMessage m => 48 + ((m.ProcSet.Count + m.FailSet.Count + m.HeardSet.Count) * 4),
         CommitTokenMessage m => 32 + (m.Members.Count * 34),
         ProbeMessage m => 48 + (m.Echoes.Count * 20),
-        _ => 32,
+        MergeDetectMessage or HoldCancelMessage or HeartbeatMessage => 32,
     };
 
     /// <summary>Writes a message; returns the number of bytes written.</summary>
@@ -26,89 +26,17 @@ public static class MessageCodec
     {
         var w = new Writer(to);
         w.U8((byte)message.Type);
-        switch (message)
+        return message switch
         {
-            case RegularMessage m:
-                WriteRegular(ref w, m);
-                w.U8(m.Encapsulated is null ? (byte)0 : (byte)1);
-                if (m.Encapsulated is { } old)
-                {
-                    WriteRegular(ref w, old);
-                }
-
-                break;
-            case TokenMessage m:
-                w.Ring(m.RingId);
-                w.U64(m.TokenSeq);
-                w.U64(m.Seq);
-                w.U64(m.Aru);
-                w.U32(m.AruId);
-                w.U8(m.RetransFlag ? (byte)1 : (byte)0);
-                w.U32(m.Fcc);
-                w.U32(m.Backlog);
-                w.U16((ushort)m.Rtr.Count);
-                foreach (var r in m.Rtr)
-                {
-                    w.Ring(r.RingId);
-                    w.U64(r.Seq);
-                }
-
-                break;
-            case JoinMessage m:
-                w.U32(m.SenderId);
-                w.Set(m.ProcSet);
-                w.Set(m.FailSet);
-                w.Set(m.HeardSet);
-                w.U64(m.RingSeq);
-                w.U32(m.RotationCount);
-                w.U32(m.ConfigDigest);
-                break;
-            case CommitTokenMessage m:
-                w.Ring(m.RingId);
-                w.U32(m.Hop);
-                w.U16((ushort)m.Members.Count);
-                foreach (var e in m.Members)
-                {
-                    w.U32(e.Id);
-                    w.Ring(e.OldRingId);
-                    w.U64(e.OldAru);
-                    w.U64(e.HighDelivered);
-                    int received = e.ReceivedFlag ? 1 : 0;
-                    int filled = e.Filled ? 2 : 0;
-                    w.U8((byte)(received | filled));
-                }
-
-                break;
-            case MergeDetectMessage m:
-                w.U32(m.SenderId);
-                w.Ring(m.RingId);
-                break;
-            case HoldCancelMessage m:
-                w.U32(m.SenderId);
-                w.Ring(m.RingId);
-                break;
-            case ProbeMessage m:
-                w.U32(m.SenderId);
-                w.U64(m.Number);
-                w.U8((byte)m.State);
-                w.Ring(m.RingId);
-                w.U16((ushort)m.Echoes.Count);
-                foreach (var e in m.Echoes)
-                {
-                    w.U32(e.NodeId);
-                    w.U64(e.Incarnation);
-                    w.U64(e.Number);
-                }
-
-                break;
-            case HeartbeatMessage m:
-                w.U32(m.SenderId);
-                w.U32((uint)m.GraceMs);
-                w.U8(m.IsLast ? (byte)1 : (byte)0);
-                break;
-        }
-
-        return w.Written;
+            RegularMessage m => Write(ref w, m),
+            TokenMessage m => Write(ref w, m),
+            JoinMessage m => Write(ref w, m),
+            CommitTokenMessage m => Write(ref w, m),
+            MergeDetectMessage m => Write(ref w, m),
+            HoldCancelMessage m => Write(ref w, m),
+            ProbeMessage m => Write(ref w, m),
+            HeartbeatMessage m => Write(ref w, m),
+        };
     }
 
     /// <summary>Decodes a message. Returns null unless the bytes are exactly one valid message.</summary>
@@ -128,6 +56,108 @@ public static class MessageCodec
             _ => null,
         };
         return r.Complete ? message : null;
+    }
+
+    private static int Write(ref Writer w, RegularMessage m)
+    {
+        WriteRegular(ref w, m);
+        w.U8(m.Encapsulated is null ? (byte)0 : (byte)1);
+        if (m.Encapsulated is { } old)
+        {
+            WriteRegular(ref w, old);
+        }
+
+        return w.Written;
+    }
+
+    private static int Write(ref Writer w, TokenMessage m)
+    {
+        w.Ring(m.RingId);
+        w.U64(m.TokenSeq);
+        w.U64(m.Seq);
+        w.U64(m.Aru);
+        w.U32(m.AruId);
+        w.U8(m.RetransFlag ? (byte)1 : (byte)0);
+        w.U32(m.Fcc);
+        w.U32(m.Backlog);
+        w.U16((ushort)m.Rtr.Count);
+        foreach (var r in m.Rtr)
+        {
+            w.Ring(r.RingId);
+            w.U64(r.Seq);
+        }
+
+        return w.Written;
+    }
+
+    private static int Write(ref Writer w, JoinMessage m)
+    {
+        w.U32(m.SenderId);
+        w.Set(m.ProcSet);
+        w.Set(m.FailSet);
+        w.Set(m.HeardSet);
+        w.U64(m.RingSeq);
+        w.U32(m.RotationCount);
+        w.U32(m.ConfigDigest);
+        return w.Written;
+    }
+
+    private static int Write(ref Writer w, CommitTokenMessage m)
+    {
+        w.Ring(m.RingId);
+        w.U32(m.Hop);
+        w.U16((ushort)m.Members.Count);
+        foreach (var e in m.Members)
+        {
+            w.U32(e.Id);
+            w.Ring(e.OldRingId);
+            w.U64(e.OldAru);
+            w.U64(e.HighDelivered);
+            int received = e.ReceivedFlag ? 1 : 0;
+            int filled = e.Filled ? 2 : 0;
+            w.U8((byte)(received | filled));
+        }
+
+        return w.Written;
+    }
+
+    private static int Write(ref Writer w, MergeDetectMessage m)
+    {
+        w.U32(m.SenderId);
+        w.Ring(m.RingId);
+        return w.Written;
+    }
+
+    private static int Write(ref Writer w, HoldCancelMessage m)
+    {
+        w.U32(m.SenderId);
+        w.Ring(m.RingId);
+        return w.Written;
+    }
+
+    private static int Write(ref Writer w, ProbeMessage m)
+    {
+        w.U32(m.SenderId);
+        w.U64(m.Number);
+        w.U8((byte)m.State);
+        w.Ring(m.RingId);
+        w.U16((ushort)m.Echoes.Count);
+        foreach (var e in m.Echoes)
+        {
+            w.U32(e.NodeId);
+            w.U64(e.Incarnation);
+            w.U64(e.Number);
+        }
+
+        return w.Written;
+    }
+
+    private static int Write(ref Writer w, HeartbeatMessage m)
+    {
+        w.U32(m.SenderId);
+        w.U32((uint)m.GraceMs);
+        w.U8(m.IsLast ? (byte)1 : (byte)0);
+        return w.Written;
     }
 
     private static void WriteRegular(ref Writer w, RegularMessage m)

@@ -20,7 +20,6 @@ public static class MessageFaults
         ProbeMessage m => m.Echoes.Count > TotemLimits.Members ? "drop.probe-limits" : null,
         HeartbeatMessage m when m.SenderId != from => "drop.sender-mismatch",
         HeartbeatMessage m => m.GraceMs is < 0 or > HeartbeatMessage.MaxGraceMs ? "drop.voucher-fields" : null,
-        _ => "drop.unknown-type",
     };
 
     private static string? OfJoin(JoinMessage m, uint from)

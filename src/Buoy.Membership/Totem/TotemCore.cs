@@ -353,17 +353,20 @@ public sealed partial class TotemCore
 
     private void Dispatch(long now, uint from, TotemMessage message)
     {
-        switch (message)
+        // Each message of the ring passes here, so the actions are static and allocate nothing.
+        Action<TotemCore, long, uint, TotemMessage> handle = message switch
         {
-            case RegularMessage m: OnRegular(now, from, m); break;
-            case TokenMessage m: OnToken(now, from, m); break;
-            case JoinMessage m: OnJoin(now, m); break;
-            case CommitTokenMessage m: OnCommitToken(now, m); break;
-            case MergeDetectMessage m: OnForeign(now, from, m.RingId); break;
-            case HoldCancelMessage m: OnHoldCancel(now, m); break;
-            case ProbeMessage m: OnProbe(now, from, m); break;
-            case HeartbeatMessage m: OnHeartbeat(now, from, m); break;
-        }
+            RegularMessage => static (core, now, from, m) => core.OnRegular(now, from, (RegularMessage)m),
+            TokenMessage => static (core, now, from, m) => core.OnToken(now, from, (TokenMessage)m),
+            JoinMessage => static (core, now, _, m) => core.OnJoin(now, (JoinMessage)m),
+            CommitTokenMessage => static (core, now, _, m) => core.OnCommitToken(now, (CommitTokenMessage)m),
+            MergeDetectMessage => static (core, now, from, m) =>
+                core.OnForeign(now, from, ((MergeDetectMessage)m).RingId),
+            HoldCancelMessage => static (core, now, _, m) => core.OnHoldCancel(now, (HoldCancelMessage)m),
+            ProbeMessage => static (core, now, from, m) => core.OnProbe(now, from, (ProbeMessage)m),
+            HeartbeatMessage => static (core, now, from, m) => core.OnHeartbeat(now, from, (HeartbeatMessage)m),
+        };
+        handle(this, now, from, message);
     }
 
     private void OnTimeout(TotemTimer timer, long now)

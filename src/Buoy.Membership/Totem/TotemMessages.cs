@@ -14,7 +14,7 @@ public enum TotemMessageType : byte
 }
 
 /// <summary>A message of the ring protocol. Instances are never changed after they were sent or received.</summary>
-public abstract record TotemMessage
+public closed record TotemMessage
 {
     public abstract TotemMessageType Type { get; }
 }

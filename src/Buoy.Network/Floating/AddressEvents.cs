@@ -120,7 +120,7 @@ public readonly record struct AddressFacts
 }
 
 /// <summary>An input event of an <see cref="AddressMachine"/>.</summary>
-public abstract record AddressEvent;
+public closed record AddressEvent;
 
 /// <summary>Time has passed, or a fact or a status has changed.</summary>
 public sealed record Reevaluate : AddressEvent;
@@ -154,7 +154,7 @@ public sealed record LimitChanged(long Ms) : AddressEvent;
 public sealed record CloseIdleRequested : AddressEvent;
 
 /// <summary>An action that the <see cref="AddressHost"/> must carry out for its <see cref="AddressMachine"/>.</summary>
-public abstract record AddressEffect;
+public closed record AddressEffect;
 
 public sealed record NotifyGuard(GuardEvent Event) : AddressEffect;
 

@@ -36,39 +36,37 @@ public sealed partial class AddressHost
     private void Carry(Parts p, GuardEffect effect)
     {
         var kernel = p.Kernel;
-        if (GuardSteps.ResultOf(effect, kernel, p.Machine.Epoch, p.Settings.Guard.LeaseMs, Now) is { } result)
+        Action carry = effect switch
+        {
+            GuardStep step => () => Perform(p, step),
+            DropLease d when _isOpen => () => Try("lease", () => kernel.Drop(d.OpenMs)),
+            RemoveAddress => () => Try("address", () => kernel.SetAddress(false)),
+            BeginAnnouncing => Announce,
+            Defend => () => _ = kernel.Send(AddressPacketKind.Claim, p.Machine.Epoch, null),
+            QueryOwner ask => () =>
+                _node.Link?.Ask(ask.Mac, kernel.Address, holds => OnGuardEvent(new OwnerResponded(ask.Mac, holds))),
+            AcquireCompleted answered => () => _events.Enqueue(new AcquireEnded(answered.Refused)),
+            GuardAssertionFailed failed => () => Log(AddressNotice.AssertionFailed, failed.Text),
+            GuardReport report => () => OnGuardReport(p, report),
+
+            // The AddressMachine learns of a lost address from the guard's state, which is among its facts.
+            DropLease or AddressLost => static () => { },
+        };
+        carry();
+    }
+
+    private void Perform(Parts p, GuardStep step)
+    {
+        if (GuardSteps.ResultOf(step, p.Kernel, p.Machine.Epoch, p.Settings.Guard.LeaseMs, Now) is { } result)
         {
             _guardEvents.Enqueue(result);
         }
+    }
 
-        switch (effect)
-        {
-            case DropLease d when _isOpen:
-                Try("lease", () => kernel.Drop(d.OpenMs));
-                break;
-            case RemoveAddress:
-                Try("address", () => kernel.SetAddress(false));
-                break;
-            case BeginAnnouncing:
-                Announce();
-                break;
-            case Defend:
-                _ = kernel.Send(AddressPacketKind.Claim, p.Machine.Epoch, null);
-                break;
-            case QueryOwner ask:
-                _node.Link?.Ask(ask.Mac, kernel.Address, holds => OnGuardEvent(new OwnerResponded(ask.Mac, holds)));
-                break;
-            case AcquireCompleted answered:
-                _events.Enqueue(new AcquireEnded(answered.Refused));
-                break;
-            case GuardAssertionFailed failed:
-                Log(AddressNotice.AssertionFailed, failed.Text);
-                break;
-            case GuardReport report:
-                _node.Count(report.Notice);
-                p.Agent.Log(Resource, "guard", true, report.Text + Fields(p, report.Notice));
-                break;
-        }
+    private void OnGuardReport(Parts p, GuardReport report)
+    {
+        _node.Count(report.Notice);
+        p.Agent.Log(Resource, "guard", true, report.Text + Fields(p, report.Notice));
     }
 
     internal void Announce() => Try("announcement", () => Kernel?.Announce(Machine!.Epoch, () => AnswersArp));

@@ -477,45 +477,54 @@ public sealed partial class AddressHost
 
     private void Carry(Parts p, AddressEffect effect)
     {
-        switch (effect)
+        Action carry = effect switch
         {
-            case NotifyGuard t:
-                _guardEvents.Enqueue(t.Event);
-                RunGuard(p);
-                break;
-            case PrepareAddress:
-                Try("address", () => p.Kernel.SetAddress(true));
-                break;
-            case SharingChanged:
-                p.Kernel.OnOwnAddress();
-                RepairSoon();
-                break;
-            case PreserveClients spare:
-                Clients.Spare(spare.Of, spare.Since);
-                break;
-            case CompleteStart a:
-                var started = _started;
-                _started = null;
-                _node.Clock.After(0, () => started?.Invoke(a.Refused));
-                break;
-            case ReportFailure f:
-                _node.Clock.After(0, () => p.Agent.OnFailure(Resource, f.Reason));
-                break;
-            case EndService end:
-                if (end.Closes && Now < _closingUntil)
-                {
-                    p.Agent.Spliced?.Close(p.Kernel.Address, onlyIdle: false);
-                    Try("connections", () => p.Kernel.CloseConnections(onlyIdle: false));
-                }
+            NotifyGuard t => () => TellGuard(p, t.Event),
+            PrepareAddress => () => Try("address", () => p.Kernel.SetAddress(true)),
+            SharingChanged => () => OnSharingChanged(p),
+            PreserveClients spare => () => Clients.Spare(spare.Of, spare.Since),
+            CompleteStart a => () => OnStartEnded(a.Refused),
+            ReportFailure f => () => _node.Clock.After(0, () => p.Agent.OnFailure(Resource, f.Reason)),
+            EndService end => () => OnServiceEnded(p, end.Closes),
+            AddressNote n => () => OnNote(n),
+        };
+        carry();
+    }
 
-                _guardEvents.Enqueue(new ReleaseRequested());
-                RunGuard(p);
-                break;
-            case AddressNote n:
-                Log(n.Notice, n.Text);
-                _node.OnNotice(Resource, n.Notice);
-                break;
+    private void TellGuard(Parts p, GuardEvent e)
+    {
+        _guardEvents.Enqueue(e);
+        RunGuard(p);
+    }
+
+    private void OnSharingChanged(Parts p)
+    {
+        p.Kernel.OnOwnAddress();
+        RepairSoon();
+    }
+
+    private void OnStartEnded(string? refused)
+    {
+        var started = _started;
+        _started = null;
+        _node.Clock.After(0, () => started?.Invoke(refused));
+    }
+
+    private void OnServiceEnded(Parts p, bool closes)
+    {
+        if (closes && Now < _closingUntil)
+        {
+            p.Agent.Spliced?.Close(p.Kernel.Address, onlyIdle: false);
+            Try("connections", () => p.Kernel.CloseConnections(onlyIdle: false));
         }
+
+        TellGuard(p, new ReleaseRequested());
+    }
+
+    private void OnNote(AddressNote note)
+    {
+        Log(note.Notice, note.Text);
+        _node.OnNotice(Resource, note.Notice);
     }
 
     /// <summary>

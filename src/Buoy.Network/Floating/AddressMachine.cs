@@ -148,46 +148,53 @@ public sealed partial class AddressMachine(
         }
 
         FollowSharing();
-        switch (e)
+        Action handle = e switch
         {
-            case StartRequested:
-                IsStarted = true;
-                _startWaits = true;
-                _isStopped = false;
-                _hasServed = false;
-                break;
-            case StopRequested stop:
-                OnStop(stop);
-                break;
-            case AcquireEnded ended when Role == AddressRole.Taking:
-                OnAcquireEnded(ended.Refused);
-                break;
-            case DrainInherited left:
-                Until = left.Until;
-                IdleFrom = left.IdleFrom;
-                EnterDraining(isInherited: true);
+            StartRequested => OnStart,
+            StopRequested stop => () => OnStop(stop),
+            AcquireEnded ended when Role == AddressRole.Taking => () => OnAcquireEnded(ended.Refused),
+            DrainInherited left => () => OnDrainInherited(left),
+            ConnectionsCounted counted => () => OnCounted(counted.Connections),
 
-                // Return without deciding, because the AddressHost must first take over the previous daemon's nftables
-                // rules. If the drain ended at once, those rules would be left behind.
-                return _effects.ToArray();
-            case ConnectionsCounted counted:
-                // One empty count is not enough: the last connection may have been spliced, and its record be on its
-                // way.
-                bool isEmpty = counted.Connections == 0 && now - _releasedAt >= LearnMs && !facts.ExpectsClients;
-                _emptyCounts = isEmpty ? _emptyCounts + 1 : 0;
-                break;
-            case LimitChanged limit when !IsProvisional:
-                // A successor that is about to be ready shall find no gap.
-                Until = now + Math.Max(limit.Ms, IsOffering ? ResponseMs : 0);
-                break;
-            case CloseIdleRequested:
-                IdleFrom = now;
-                break;
+            // A successor that is about to be ready shall find no gap.
+            LimitChanged limit when !IsProvisional => () =>
+                Until = _now + Math.Max(limit.Ms, IsOffering ? ResponseMs : 0),
+            CloseIdleRequested => () => IdleFrom = _now,
+            Reevaluate or AcquireEnded or LimitChanged => static () => { },
+        };
+        handle();
+        if (e is DrainInherited)
+        {
+            // Return without deciding, because the AddressHost must first take over the previous daemon's nftables
+            // rules. If the drain ended at once, those rules would be left behind.
+            return _effects.ToArray();
         }
 
         Decide();
         AssertInvariants();
         return _effects.Count == 0 ? [] : _effects.ToArray();
+    }
+
+    private void OnStart()
+    {
+        IsStarted = true;
+        _startWaits = true;
+        _isStopped = false;
+        _hasServed = false;
+    }
+
+    private void OnDrainInherited(DrainInherited left)
+    {
+        Until = left.Until;
+        IdleFrom = left.IdleFrom;
+        EnterDraining(isInherited: true);
+    }
+
+    private void OnCounted(int connections)
+    {
+        // One empty count is not enough: the last connection may have been spliced, and its record be on its way.
+        bool isEmpty = connections == 0 && _now - _releasedAt >= LearnMs && !_facts.ExpectsClients;
+        _emptyCounts = isEmpty ? _emptyCounts + 1 : 0;
     }
 
     private void Decide()

@@ -12,41 +12,37 @@ internal static class GuardSteps
     /// Carries out an effect whose result the <see cref="AddressGuard"/> may need. Returns null if there is no result
     /// to report.
     /// </summary>
-    public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now)
-    {
-        switch (effect)
+    public static GuardEvent? ResultOf(GuardStep step, IAddressKernel kernel, ulong epoch, int leaseMs, long now) =>
+        step switch
         {
-            case SendProbe probe:
-                var kind = probe.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch;
-                string? error = kernel.Send(kind, epoch, probe.To);
-                return error is null ? null : new ProbeFailed(error);
-            case PlaceTicket ticket:
-                var placed = Place(kernel, ticket);
-                return ticket.Confirm ? placed : null;
-            case Activate activation:
-                return Activate(kernel, Math.Clamp(activation.Until - now, 1, leaseMs));
-            case RenewLease renewal:
-                return new LeaseRenewed(kernel.Renew(leaseMs, renewal.Until));
-            default:
-                return null;
-        }
+            SendProbe probe => Probe(kernel, probe, epoch),
+            PlaceTicket ticket => Place(kernel, ticket),
+            Activate activation => Activate(kernel, Math.Clamp(activation.Until - now, 1, leaseMs)),
+            RenewLease renewal => new LeaseRenewed(kernel.Renew(leaseMs, renewal.Until)),
+        };
+
+    private static ProbeFailed? Probe(IAddressKernel kernel, SendProbe probe, ulong epoch)
+    {
+        var kind = probe.Claiming ? AddressPacketKind.Probe : AddressPacketKind.Watch;
+        return kernel.Send(kind, epoch, probe.To) is { } error ? new ProbeFailed(error) : null;
     }
 
-    private static TicketPlaced Place(IAddressKernel kernel, PlaceTicket ticket)
+    private static TicketPlaced? Place(IAddressKernel kernel, PlaceTicket ticket)
     {
         try
         {
             kernel.PlaceTicket(ticket.Ms);
-            if (ticket.Confirm)
+            if (!ticket.Confirm)
             {
-                kernel.Read();
+                return null;
             }
 
+            kernel.Read();
             return new TicketPlaced(null);
         }
         catch (LinuxException e)
         {
-            return new TicketPlaced(e.Message);
+            return ticket.Confirm ? new TicketPlaced(e.Message) : null;
         }
     }
 

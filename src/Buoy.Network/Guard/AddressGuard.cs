@@ -113,82 +113,33 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
             OnLeaseOver(now);
         }
 
-        switch (e)
+        Action handle = e switch
         {
-            case AcquireRequested t:
-                OnAcquireRequested(t, now);
-                break;
-            case AcquireCancelled
-                when State == GuardState.Probing && _purpose == Purpose.Take && _phase != Phase.Deciding:
-                EnterRest();
-                break;
-            case EpochRaised raised:
-                _epoch = raised.Term;
-                Do(new BeginAnnouncing());
-                break;
-            case ReleaseRequested:
-                EnterGone();
-                break;
-            case DrainRequested d:
-                EnterDraining(d.Ms);
-                break;
-            case HandoverExpected x:
-                Do(new PlaceTicket(x.Ms, Confirm: false));
-                break;
-            case HandedOver h:
-                OnHandedOver(h, now);
-                break;
-            case SuspicionChanged packet:
-                OnSuspicion(packet.Suspicious, now);
-                break;
-            case AddressPacketReceived h when h.AddressPacket.Mac != own:
-                OnPacket(h.AddressPacket, now);
-                break;
-            case OwnerResponded a:
-                OnOwnerResponded(a);
-                break;
-            case PermissionChanged r:
-                if (r is { Denied: not null, AtOnce: true })
-                {
-                    _leaseUntil = Math.Min(_leaseUntil, now);
-                }
-
-                OnPermissionChanged(r.Denied, now);
-                break;
-            case MembersChanged m:
-                _members = m.Members;
-                break;
-            case TicketPlaced t:
-                OnTicketPlaced(t.Error, now);
-                break;
-            case Activated a:
-                OnActivated(a, now);
-                break;
-            case LeaseRenewed r:
-                OnLeaseRenewed(r.Renewed, now);
-                break;
-            case ProbeFailed p:
-                OnProbeFailed(p.Error, now);
-                break;
-            case MacChanged packet:
-                own = packet.Own;
-                if (State == GuardState.Held)
-                {
-                    Do(new BeginAnnouncing());
-                }
-
-                break;
-            case RulesRestored:
-                Report(GuardNotice.RulesRestored, $"the nf_tables rules of {address} were removed, perhaps by a "
-                    + "firewall that was reloaded: they are in place again");
-                break;
-            case GuardTick when State == GuardState.Probing:
-                OnProbingTick(now);
-                break;
-            case GuardTick when State == GuardState.Held:
-                OnHoldingTick(now);
-                break;
-        }
+            AcquireRequested t => () => OnAcquireRequested(t, now),
+            AcquireCancelled when State == GuardState.Probing && _purpose == Purpose.Take && _phase != Phase.Deciding =>
+                () => EnterRest(),
+            EpochRaised raised => () => OnEpochRaised(raised.Term),
+            ReleaseRequested => () => EnterGone(),
+            DrainRequested d => () => EnterDraining(d.Ms),
+            HandoverExpected x => () => Do(new PlaceTicket(x.Ms, Confirm: false)),
+            HandedOver h => () => OnHandedOver(h, now),
+            SuspicionChanged s => () => OnSuspicion(s.Suspicious, now),
+            AddressPacketReceived h when h.AddressPacket.Mac != own => () => OnPacket(h.AddressPacket, now),
+            OwnerResponded a => () => OnOwnerResponded(a),
+            PermissionChanged r => () => OnPermission(r, now),
+            MembersChanged m => () => _members = m.Members,
+            TicketPlaced t => () => OnTicketPlaced(t.Error, now),
+            Activated a => () => OnActivated(a, now),
+            LeaseRenewed r => () => OnLeaseRenewed(r.Renewed, now),
+            ProbeFailed p => () => OnProbeFailed(p.Error, now),
+            MacChanged m => () => OnMacChanged(m.Own),
+            RulesRestored => () => Report(GuardNotice.RulesRestored, $"the nf_tables rules of {address} were removed, "
+                + "perhaps by a firewall that was reloaded: they are in place again"),
+            GuardTick when State == GuardState.Probing => () => OnProbingTick(now),
+            GuardTick when State == GuardState.Held => () => OnHoldingTick(now),
+            AcquireCancelled or AddressPacketReceived or GuardTick => static () => { },
+        };
+        handle();
 
         AssertInvariants();
         return _effects.ToArray();
@@ -204,6 +155,31 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         Assertions.That(!activates || (State == GuardState.Probing && _purpose != Purpose.Watch));
         Assertions.That(!activates || (_phase == Phase.Deciding && PermittedUntil > _now));
         Assertions.That(State != GuardState.Held || _servesUntil is null);
+    }
+
+    private void OnEpochRaised(ulong epoch)
+    {
+        _epoch = epoch;
+        Do(new BeginAnnouncing());
+    }
+
+    private void OnPermission(PermissionChanged permission, long now)
+    {
+        if (permission is { Denied: not null, AtOnce: true })
+        {
+            _leaseUntil = Math.Min(_leaseUntil, now);
+        }
+
+        OnPermissionChanged(permission.Denied, now);
+    }
+
+    private void OnMacChanged(MacAddress mac)
+    {
+        own = mac;
+        if (State == GuardState.Held)
+        {
+            Do(new BeginAnnouncing());
+        }
     }
 
     private void OnPacket(AddressPacket packet, long now)

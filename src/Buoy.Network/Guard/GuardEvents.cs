@@ -73,7 +73,7 @@ public readonly record struct GuardMember(string Name, bool InView);
 /// An input of an <see cref="AddressGuard"/>, the state machine that keeps two nodes from answering ARP for one
 /// address.
 /// </summary>
-public abstract record GuardEvent;
+public closed record GuardEvent;
 
 /// <summary>
 /// Asks the guard to take the address. <see cref="AcquireCompleted"/> follows, unless <see cref="ReleaseRequested"/>
@@ -171,11 +171,14 @@ public enum ActivationResult
 }
 
 /// <summary>An output of an <see cref="AddressGuard"/>. The caller must carry the effects out in order.</summary>
-public abstract record GuardEffect;
+public closed record GuardEffect;
+
+/// <summary>An effect whose result or failure may return to the guard as an event.</summary>
+public closed record GuardStep : GuardEffect;
 
 /// <summary>Probe the whole segment, or only one MAC address.</summary>
 /// <param name="Claiming">Whether the probe is sent in order to take the address, and not only for information.</param>
-public sealed record SendProbe(bool Claiming, MacAddress? To = null) : GuardEffect;
+public sealed record SendProbe(bool Claiming, MacAddress? To = null) : GuardStep;
 
 /// <summary>
 /// Place a ticket: an entry in the kernel that expires by itself. <see cref="Activate"/> works only while the ticket
@@ -184,18 +187,18 @@ public sealed record SendProbe(bool Claiming, MacAddress? To = null) : GuardEffe
 /// <param name="Confirm">
 /// Whether to deliver the received packets to the guard afterwards, and then a <see cref="TicketPlaced"/>.
 /// </param>
-public sealed record PlaceTicket(int Ms, bool Confirm) : GuardEffect;
+public sealed record PlaceTicket(int Ms, bool Confirm) : GuardStep;
 
 /// <summary>
 /// Add the address and grant it a lease if the entry of <see cref="PlaceTicket"/> still exists. Then deliver
 /// <see cref="Activated"/> to the <see cref="AddressGuard"/>.
 /// </summary>
 /// <param name="Until">The latest time at which the lease ends.</param>
-public sealed record Activate(long Until = long.MaxValue) : GuardEffect;
+public sealed record Activate(long Until = long.MaxValue) : GuardStep;
 
 /// <summary>Renew the lease if it has not expired, then deliver <see cref="LeaseRenewed"/> to the guard.</summary>
 /// <param name="Until">The latest time at which the lease ends.</param>
-public sealed record RenewLease(long Until = long.MaxValue) : GuardEffect;
+public sealed record RenewLease(long Until = long.MaxValue) : GuardStep;
 
 /// <summary>End the lease at once.</summary>
 /// <param name="OpenMs">How long packets to the address are still accepted.</param>

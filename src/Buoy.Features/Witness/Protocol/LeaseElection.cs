@@ -25,7 +25,7 @@ public sealed record LeaseResponse(WitnessResponse Response) : LeaseStep;
 /// The host's next action. When a read or write finishes, the host calls one of the election's OnDone, OnConflict and
 /// OnFailed.
 /// </summary>
-public abstract record LeaseStep;
+public closed record LeaseStep;
 
 /// <summary>
 /// Responds to a node's requests as a witness would, using a Lease object that both nodes read and write with
