@@ -138,40 +138,39 @@ public sealed record RunAlert(AlertCall Call, DateTimeOffset At) : IoEffect;
 /// <summary>Log an event. <see cref="LogSentences"/> has its words.</summary>
 internal sealed record LogRecord(LogEvent Event) : IoEffect;
 
-/// <summary>What a log line of the controller is about; the host's catalogue gives each its stable id and
-/// level.</summary>
+/// <summary>What a log line of the controller is about. The value is the line's id, which never changes.</summary>
 public enum LogTopic
 {
     /// <summary>A view was installed and all its members hold the same CIB.</summary>
-    Membership,
+    Membership = 100,
 
     /// <summary>The CIB changed.</summary>
-    Configuration,
+    Configuration = 101,
 
     /// <summary>A transition was computed.</summary>
-    Decision,
+    Decision = 102,
 
     /// <summary>An operation ended as expected.</summary>
-    Operation,
+    Operation = 103,
 
     /// <summary>An operation failed.</summary>
-    OperationFailed,
+    OperationFailed = 104,
 
     /// <summary>A message could not be read and was dropped.</summary>
-    MessageDropped,
+    MessageDropped = 105,
 
     /// <summary>Replicas differ, which is a bug in Buoy.</summary>
-    Divergence,
+    Divergence = 106,
 
     /// <summary>The same transition comes again and again.</summary>
-    Loop,
+    Loop = 107,
 
     /// <summary>Something could not be done.</summary>
-    Problem,
+    Problem = 108,
 
     /// <summary>The node stops.</summary>
-    Shutdown,
+    Shutdown = 109,
 
     /// <summary>A node is fenced.</summary>
-    Fencing,
+    Fencing = 110,
 }

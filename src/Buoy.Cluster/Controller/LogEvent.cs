@@ -53,6 +53,10 @@ internal closed record LogEvent
     public sealed record OperationEnded(ResultMessage Result, bool IsFailure) : LogEvent;
     public sealed record RetryAllowed(string Resource, string Node) : LogEvent;
 
+    // The return of clients to this node
+    public sealed record FailbackWaits(IReadOnlyList<string> Resources) : LogEvent;
+    public sealed record FailbackWaitOver : LogEvent;
+
     // Fencing
     public sealed record FencingRequested(string Target, string Action, string Client, string Origin, bool IsUnderWay)
         : LogEvent;

@@ -40,7 +40,7 @@ internal static class LogSentences
         LogEvent.CibNotWritten e => (LogTopic.Problem, $"the CIB could not be written: {e.Error}"),
         LogEvent.CibWrittenAgain => (LogTopic.Configuration, "the disk has room again: the CIB is written"),
         LogEvent.ReplicaDiffers e => (LogTopic.Divergence,
-            $"CIB {e.Own} is not the DC's {e.OfDc}: asking for the DC's"),
+            $"replicas differ: CIB {e.Own} is not the DC's {e.OfDc}: asking for the DC's"),
 
         LogEvent.MessageUnreadable e => (LogTopic.MessageDropped,
             $"message of node {e.Sender}, {e.Bytes} bytes, dropped: {e.Error}"),
@@ -66,6 +66,11 @@ internal static class LogSentences
         LogEvent.OperationEnded e => (e.IsFailure ? LogTopic.OperationFailed : LogTopic.Operation, Operation(e.Result)),
         LogEvent.RetryAllowed e => (LogTopic.Operation,
             $"{e.Resource} may be tried on {e.Node} again: the reason of its failure there is gone"),
+
+        LogEvent.FailbackWaits e => (LogTopic.Decision,
+            $"this node takes {string.Join(", ", e.Resources)} from a healthy one only after a pending "
+            + "apply, its checks, its script for BACKUP and its preempt-delay"),
+        LogEvent.FailbackWaitOver => (LogTopic.Decision, "this node no longer waits before it takes clients"),
 
         LogEvent.FencingRequested e => (LogTopic.Fencing,
             $"{e.Client} on {e.Origin} wants {e.Target} fenced ({e.Action})"

@@ -72,7 +72,7 @@ internal sealed class DaemonCore : IDisposable
                 ForeignListeners = () => _executor.ForeignListeners,
                 Returns = new FailbackReadiness(
                     Controller, node, _executor, _host.IsApplyPending, text => Log.Guard(log, text)),
-                Inform = text => Log.Decision(log, text),
+                Log = e => Log.Controller(log, e),
             };
             _executor.ReadinessChanged += _impairments.OnReadiness;
         }

@@ -3,100 +3,48 @@ using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Logging;
 
-/// <summary>The daemon's log catalogue. Ids are stable: 100-199 the controller's, 200-299 the parts'.</summary>
+/// <summary>
+/// The daemon's log catalogue. Ids are stable: 100-199 are those of <see cref="LogTopic"/>, and 200-299 the parts'.
+/// </summary>
 internal static partial class Log
 {
+    /// <summary>Logs the event itself, under its type's name and its topic's id.</summary>
     public static void Controller(ILogger log, LogEvent e)
     {
         var (topic, text) = LogSentences.Of(e);
-        switch (topic)
-        {
-            case LogTopic.Membership:
-                Membership(log, text);
-                break;
-            case LogTopic.Configuration:
-                Configuration(log, text);
-                break;
-            case LogTopic.Decision:
-                Decision(log, text);
-                break;
-            case LogTopic.Operation:
-                Operation(log, text);
-                break;
-            case LogTopic.OperationFailed:
-                OperationFailed(log, text);
-                break;
-            case LogTopic.MessageDropped:
-                MessageDropped(log, text);
-                break;
-            case LogTopic.Divergence:
-                Divergence(log, text);
-                break;
-            case LogTopic.Loop:
-                Loop(log, text);
-                break;
-            case LogTopic.Shutdown:
-                Shutdown(log, text);
-                break;
-            case LogTopic.Fencing:
-                Fencing(log, text);
-                break;
-            default:
-                Problem(log, text);
-                break;
-        }
+        log.Log(LevelOf(topic), new EventId((int)topic, e.GetType().Name), e, null, (_, _) => text);
     }
 
-    [LoggerMessage(100, LogLevel.Information, "{Text}")]
-    private static partial void Membership(ILogger log, string text);
-
-    [LoggerMessage(101, LogLevel.Information, "{Text}")]
-    private static partial void Configuration(ILogger log, string text);
+    private static LogLevel LevelOf(LogTopic topic) => topic switch
+    {
+        LogTopic.Divergence or LogTopic.Problem => LogLevel.Error,
+        LogTopic.OperationFailed or LogTopic.MessageDropped or LogTopic.Loop or LogTopic.Fencing => LogLevel.Warning,
+        _ => LogLevel.Information,
+    };
 
     [LoggerMessage(102, LogLevel.Information, "{Text}")]
     public static partial void Decision(ILogger log, string text);
 
-    [LoggerMessage(103, LogLevel.Information, "{Text}")]
-    private static partial void Operation(ILogger log, string text);
-
-    [LoggerMessage(104, LogLevel.Warning, "{Text}")]
-    private static partial void OperationFailed(ILogger log, string text);
-
-    [LoggerMessage(105, LogLevel.Warning, "{Text}")]
-    private static partial void MessageDropped(ILogger log, string text);
-
-    [LoggerMessage(106, LogLevel.Error, "replicas differ: {Text}")]
-    private static partial void Divergence(ILogger log, string text);
-
-    [LoggerMessage(107, LogLevel.Warning, "{Text}")]
-    private static partial void Loop(ILogger log, string text);
-
     [LoggerMessage(108, LogLevel.Error, "{Text}")]
     public static partial void Problem(ILogger log, string text);
-
-    [LoggerMessage(109, LogLevel.Information, "{Text}")]
-    private static partial void Shutdown(ILogger log, string text);
-
-    [LoggerMessage(110, LogLevel.Warning, "{Text}")]
-    private static partial void Fencing(ILogger log, string text);
 
     [LoggerMessage(200, LogLevel.Information, "started as node {NodeId} ({Name}) of cluster {Cluster}, CIB {Version}")]
     public static partial void Started(ILogger log, uint nodeId, string name, string cluster, string version);
 
-    [LoggerMessage(201, LogLevel.Warning, "CIB on disk: {Text}")]
-    public static partial void StoredCib(ILogger log, string text);
+    [LoggerMessage(201, LogLevel.Warning, "CIB on disk: {Problem}")]
+    public static partial void StoredCib(ILogger log, string problem);
 
     [LoggerMessage(202, LogLevel.Information, "stopped")]
     public static partial void Stopped(ILogger log);
 
-    [LoggerMessage(203, LogLevel.Warning, "control socket: {Text}")]
-    public static partial void Control(ILogger log, string text);
+    [LoggerMessage(203, LogLevel.Warning, "control socket: {Problem}")]
+    public static partial void Control(ILogger log, string problem);
 
     [LoggerMessage(204, LogLevel.Information, "corosync.conf reloaded")]
     public static partial void Reloaded(ILogger log);
 
-    [LoggerMessage(205, LogLevel.Error, "corosync.conf not taken: {Text}")]
-    public static partial void NotReloaded(ILogger log, string text);
+    [LoggerMessage(205, LogLevel.Error, "corosync.conf not taken: {Error}")]
+    public static partial void NotReloaded(ILogger log, string error);
 
     [LoggerMessage(206, LogLevel.Information, "signal {Name}")]
     public static partial void Signal(ILogger log, string name);
@@ -104,30 +52,30 @@ internal static partial class Log
     [LoggerMessage(207, LogLevel.Critical, "{Text}")]
     public static partial void Fatal(ILogger log, string text);
 
-    [LoggerMessage(208, LogLevel.Warning, "address guard: {Text}")]
-    public static partial void Guard(ILogger log, string text);
+    [LoggerMessage(208, LogLevel.Warning, "address guard: {Problem}")]
+    public static partial void Guard(ILogger log, string problem);
 
     [LoggerMessage(212, LogLevel.Warning, "fault in {Part}: {Text}")]
     public static partial void Fault(ILogger log, string part, string text);
 
-    [LoggerMessage(220, LogLevel.Warning, "acme: {Text}")]
-    public static partial void Acme(ILogger log, string text);
+    [LoggerMessage(220, LogLevel.Warning, "acme: {Problem}")]
+    public static partial void Acme(ILogger log, string problem);
 
-    [LoggerMessage(230, LogLevel.Warning, "files: {Text}")]
-    public static partial void Sharing(ILogger log, string text);
+    [LoggerMessage(230, LogLevel.Warning, "files: {Problem}")]
+    public static partial void Sharing(ILogger log, string problem);
 
-    [LoggerMessage(231, LogLevel.Information, "files: {Text}")]
-    public static partial void Installed(ILogger log, string text);
+    [LoggerMessage(231, LogLevel.Information, "files: {Change}")]
+    public static partial void Installed(ILogger log, string change);
 
-    [LoggerMessage(240, LogLevel.Warning, "traffic: {Text}")]
-    public static partial void Traffic(ILogger log, string text);
+    [LoggerMessage(240, LogLevel.Warning, "traffic: {Problem}")]
+    public static partial void Traffic(ILogger log, string problem);
 
     [LoggerMessage(209, LogLevel.Warning, "alert agent {Path} ended with {Status}: {Reason}")]
     public static partial void Alert(ILogger log, string path, int status, string reason);
 
-    [LoggerMessage(210, LogLevel.Warning, "{Text}")]
-    public static partial void Priority(ILogger log, string text);
+    [LoggerMessage(210, LogLevel.Warning, "{Refusal}")]
+    public static partial void Priority(ILogger log, string refusal);
 
-    [LoggerMessage(211, LogLevel.Warning, "{Text}")]
-    public static partial void Witness(ILogger log, string text);
+    [LoggerMessage(211, LogLevel.Warning, "{State}")]
+    public static partial void Witness(ILogger log, string state);
 }

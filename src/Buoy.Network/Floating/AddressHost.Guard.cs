@@ -48,9 +48,10 @@ public sealed partial class AddressHost
             AcquireCompleted answered => () => _events.Enqueue(new AcquireEnded(answered.Refused)),
             GuardAssertionFailed failed => () => Log(AddressNotice.AssertionFailed, failed.Text),
             GuardReport report => () => OnGuardReport(p, report),
+            DropLease => static () => { },
 
             // The AddressMachine learns of a lost address from the guard's state, which is among its facts.
-            DropLease or AddressLost => static () => { },
+            AddressLost => static () => { },
         };
         carry();
     }

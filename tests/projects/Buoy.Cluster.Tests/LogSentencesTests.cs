@@ -1,8 +1,9 @@
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Logging;
 
 namespace Buoy.Cluster.Tests;
 
-/// <summary>The lines are written out, because they are those of 0.9.0, for which operators search.</summary>
+/// <summary>The lines are written out, because they are those of the releases, for which operators search.</summary>
 public sealed class LogSentencesTests
 {
     [Fact]
@@ -24,6 +25,23 @@ public sealed class LogSentencesTests
             LogSentences.Of(new LogEvent.FencingSucceeded("lb2", "off", "crm", "lb1", "power")));
         Assert.Equal((LogTopic.Problem, "off of lb2 for crm failed: status 1"),
             LogSentences.Of(new LogEvent.FencingFailed("lb2", "off", "crm", "status 1")));
+    }
+
+    [Fact]
+    public void Lines_HaveTheIdAndLevelOfTheirTopic()
+    {
+        List<string> lines = [];
+        var log = new LineLogger((_, line) => lines.Add(line));
+        Log.Controller(log, new LogEvent.QuorumChanged(false));
+        Log.Controller(log, new LogEvent.QueueFull(2, 9));
+        Log.Controller(log, new LogEvent.ReplicaDiffers(new(0, 5, 1), new(0, 5, 2)));
+        Assert.Equal(
+            [
+                "buoy cluster [100] info: quorum lost",
+                "buoy cluster [105] warning: message of node 2 dropped: 9 wait already",
+                "buoy cluster [106] error: replicas differ: CIB 0.5.1 is not the DC's 0.5.2: asking for the DC's",
+            ],
+            lines);
     }
 
     [Fact]

@@ -66,6 +66,10 @@ public sealed class ReferenceTests
             .Select(m => string.Format(null, entry, m.Groups[1])));
 
     [Fact]
+    public void Topics_OfTheController_AreListed() => Lists("reference/commands", "Log messages",
+        Enum.GetValues<Cluster.Controller.LogTopic>().Select(static topic => $"\n| {(int)topic} |"));
+
+    [Fact]
     public void Events_OfAFloatingIP_AreListed() => Lists("reference/commands", "Log messages",
         Enum.GetValues<Network.Floating.AddressNotice>().Select(Network.Floating.NoticeNames.Of)
             .Concat(Enum.GetValues<Network.Guard.GuardNotice>().Select(Network.Floating.NoticeNames.Of))

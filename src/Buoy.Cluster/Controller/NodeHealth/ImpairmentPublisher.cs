@@ -63,8 +63,7 @@ internal sealed class ImpairmentPublisher
 
     public required FailbackReadiness Returns { get; init; }
 
-    /// <summary>Logs an informational message.</summary>
-    public required Action<string> Inform { get; init; }
+    public required Action<LogEvent> Log { get; init; }
 
     private ControllerState State => _controller switch
     {
@@ -146,12 +145,11 @@ internal sealed class ImpairmentPublisher
     {
         if (_node.Health.Returning.Count == 0)
         {
-            Inform("this node no longer waits before it takes clients");
+            Log(new LogEvent.FailbackWaitOver());
             return;
         }
 
-        Inform($"this node takes {string.Join(", ", Returns.Waiting)} from a healthy one only after a pending "
-            + "apply, its checks, its script for BACKUP and its preempt-delay");
+        Log(new LogEvent.FailbackWaits([.. Returns.Waiting]));
     }
 
     private static bool IsOwnAttribute(string name) =>
