@@ -43,7 +43,7 @@ internal interface IDaemonHost
     void BeforeEffects();
 
     /// <summary>Carries out an effect that needs I/O.</summary>
-    void Carry(ControllerEffect effect);
+    void Carry(IoEffect effect);
 
     void AfterEffects();
 

@@ -348,47 +348,38 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _faults.SetOff(FaultReport.Scheduler, _controller.SchedulerFails);
     }
 
-    void IDaemonHost.Carry(ControllerEffect effect)
+    void IDaemonHost.Carry(IoEffect effect)
     {
-        switch (effect)
+        Action carry = effect switch
         {
-            case ExpelMember member:
-                _services.Expel(member.NodeId);
-                break;
-            case RespondToControl { RequestId: NodeRenaming.RequestId } renamed:
-                if (renamed.Response.Status == ControlStatus.Ok)
-                {
-                    _migrations.Complete();
-                }
+            ExpelMember member => () => _services.Expel(member.NodeId),
+            RespondToControl { RequestId: NodeRenaming.RequestId, Response.Status: ControlStatus.Ok } =>
+                () => _migrations.Complete(),
+            RespondToControl { RequestId: NodeRenaming.RequestId } => static () => { },
+            RespondToControl a => () => _control.Respond(a.RequestId,
+                _loop.Try("request", () => _parts.Amend(a.RequestId, a.Response)) ?? a.Response),
+            PersistCib p => () => Persist(p),
+            StoreParameters p => () => _parameters.Store(p.ResourceId, p.Sets),
+            LogRecord l => () => Record(l.Event),
+            RunAlert a => () => _loop.Contain("alert", () => AlertAgents.Run(a, _executor, _log)),
+            ExitFenced { Panic: true } => () => _options.Panic(),
+            ExitFenced => static () => { },
+        };
+        carry();
+    }
 
-                break;
-            case RespondToControl a:
-                _control.Respond(a.RequestId,
-                    _loop.Try("request", () => _parts.Amend(a.RequestId, a.Response)) ?? a.Response);
-                break;
-            case PersistCib p:
-                _parts.OnConfiguration();
-                _writer.Write(p.Sequence, p.Xml);
-                break;
-            case StoreParameters p:
-                _parameters.Store(p.ResourceId, p.Sets);
-                break;
-            case LogRecord l:
-                Log.Controller(_log, l.Event);
-                if (l.Event is LogEvent.Fault fault)
-                {
-                    _faults.Count(fault.Part, fault.Error.Message);
-                }
+    private void Persist(PersistCib cib)
+    {
+        _parts.OnConfiguration();
+        _writer.Write(cib.Sequence, cib.Xml);
+    }
 
-                break;
-            case RunAlert a:
-                _loop.Contain("alert", () => AlertAgents.Run(a, _executor, _log));
-                break;
-            case ExitFenced { Panic: true }:
-                _options.Panic();
-                break;
-            default:
-                throw new InvalidOperationException($"unknown effect {effect.GetType().Name}");
+    private void Record(LogEvent logged)
+    {
+        Log.Controller(_log, logged);
+        if (logged is LogEvent.Fault fault)
+        {
+            _faults.Count(fault.Part, fault.Error.Message);
         }
     }
 

@@ -172,7 +172,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartb
 
     void IDaemonHost.BeforeEffects() => World.Events++;
 
-    void IDaemonHost.Carry(ControllerEffect effect)
+    void IDaemonHost.Carry(IoEffect effect)
     {
         switch (effect)
         {
