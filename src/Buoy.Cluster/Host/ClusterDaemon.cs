@@ -97,7 +97,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
         _parameters = new ParameterFiles(options.RunDirectory, OnFileProblem);
         _watchdog = options.Watchdog is null ? null
-            : new WatchdogKeeper(loop, options.Watchdog, options.RunDirectory, text => Log.Fatal(_log, text));
+            : new WatchdogKeeper(loop, options.Watchdog, options.RunDirectory, state => Log.Watchdog(_log, state));
         var parts = new DaemonParts(this, loop, _log, engine, executor, _exits, options.Addresses);
         var cib = load.Document?.Root ?? CibReplica.OfNewCluster();
         _core = new DaemonCore(parts, parts.OptionsFor(cib, Guid.NewGuid().ToString()) with
@@ -218,14 +218,14 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Log.Fatal(_log, $"the daemon cannot go on: {e.Message}");
+            Log.CannotGoOn(_log, e.Message);
             return Faulted;
         }
         catch (Exception e)
         {
             // There is no recovery, because the loop's state may be half updated. The process exits and the other nodes
             // see it as lost. Its balancer keeps serving, and is adopted by the daemon that is started next.
-            Log.Fatal(_log, $"a fault ended the daemon: {e}");
+            Log.EndedByFault(_log, e.ToString());
             return Faulted;
         }
 
@@ -312,7 +312,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
     private void OnFileProblem(string text)
     {
-        Log.Problem(_log, text);
+        Log.StoredFile(_log, text);
         _faults.Count(FaultReport.StoredFile, text);
     }
 
@@ -337,7 +337,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         if (_watchdog?.Follow(_controller.WatchdogDuty, _controller.WatchdogWaitMs) is { } problem && !_lacksWatchdog)
         {
             _lacksWatchdog = true;
-            Log.Fatal(_log, $"this node cannot take part: {problem}");
+            Log.WatchdogMissing(_log, problem);
             Stop();
         }
     }
@@ -396,7 +396,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     /// </summary>
     private void ExitImmediately(string why)
     {
-        Log.Fatal(_log, why);
+        Log.Killed(_log, why);
         _core.Abort(Faulted);
     }
 

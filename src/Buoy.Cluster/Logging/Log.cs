@@ -22,11 +22,11 @@ internal static partial class Log
         _ => LogLevel.Information,
     };
 
-    [LoggerMessage(102, LogLevel.Information, "{Text}")]
-    public static partial void Decision(ILogger log, string text);
+    [LoggerMessage(102, LogLevel.Information, "{Outcome}")]
+    public static partial void KeyWiped(ILogger log, string outcome);
 
-    [LoggerMessage(108, LogLevel.Error, "{Text}")]
-    public static partial void Problem(ILogger log, string text);
+    [LoggerMessage(108, LogLevel.Error, "{Problem}")]
+    public static partial void StoredFile(ILogger log, string problem);
 
     [LoggerMessage(200, LogLevel.Information, "started as node {NodeId} ({Name}) of cluster {Cluster}, CIB {Version}")]
     public static partial void Started(ILogger log, uint nodeId, string name, string cluster, string version);
@@ -49,14 +49,26 @@ internal static partial class Log
     [LoggerMessage(206, LogLevel.Information, "signal {Name}")]
     public static partial void Signal(ILogger log, string name);
 
-    [LoggerMessage(207, LogLevel.Critical, "{Text}")]
-    public static partial void Fatal(ILogger log, string text);
+    [LoggerMessage(207, LogLevel.Critical, "the daemon cannot go on: {Error}")]
+    public static partial void CannotGoOn(ILogger log, string error);
+
+    [LoggerMessage(207, LogLevel.Critical, "a fault ended the daemon: {Fault}")]
+    public static partial void EndedByFault(ILogger log, string fault);
+
+    [LoggerMessage(207, LogLevel.Critical, "this node cannot take part: {Problem}")]
+    public static partial void WatchdogMissing(ILogger log, string problem);
+
+    [LoggerMessage(207, LogLevel.Critical, "{State}")]
+    public static partial void Watchdog(ILogger log, string state);
+
+    [LoggerMessage(207, LogLevel.Critical, "{Reason}")]
+    public static partial void Killed(ILogger log, string reason);
 
     [LoggerMessage(208, LogLevel.Warning, "address guard: {Problem}")]
     public static partial void Guard(ILogger log, string problem);
 
-    [LoggerMessage(212, LogLevel.Warning, "fault in {Part}: {Text}")]
-    public static partial void Fault(ILogger log, string part, string text);
+    [LoggerMessage(212, LogLevel.Warning, "fault in {Part}: {Error}")]
+    public static partial void Fault(ILogger log, string part, string error);
 
     [LoggerMessage(220, LogLevel.Warning, "acme: {Problem}")]
     public static partial void Acme(ILogger log, string problem);

@@ -69,7 +69,7 @@ internal sealed class RemovalHost(DaemonContext daemon) : IDaemonPart, IDisposab
     }
 
     /// <summary>The store goes last, because a daemon that runs would fetch its files again.</summary>
-    public void Dispose() => _wipe?.Delete(DaemonFiles()).ForEach(line => Log.Decision(daemon.Logger, line));
+    public void Dispose() => _wipe?.Delete(DaemonFiles()).ForEach(line => Log.KeyWiped(daemon.Logger, line));
 
     private IEnumerable<uint> NodeIds()
     {
