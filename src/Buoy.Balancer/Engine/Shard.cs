@@ -127,7 +127,7 @@ internal sealed unsafe class Shard : IShard
         _flow = new StreamFlow(
             _shard, _work, streams, accounts, _chooser, queue, deadlines, filters, _wire, _runQueue, _pool, hedges,
             relay, path, http, _multiplexer, tcpRules, exchange, start, replies, local, spliced, _acceptor);
-        _host = new TransportHost(_shard, carried, destinations, _wire, _acceptor, _flow);
+        _host = new ShardTransportHost(_shard, carried, destinations, _wire, _acceptor, _flow);
     }
 
     /// <inheritdoc/>
@@ -261,12 +261,12 @@ internal sealed unsafe class Shard : IShard
 
             do
             {
+                Link* gone;
                 while ((gone = _multiplexer.SendAll()) != null)
                 {
                     Serve(gone, Cause.Gone);
                 }
 
-                Link* gone;
                 while ((gone = _wire.DeliverAll()) != null)
                 {
                     Serve(gone, Cause.Gone);

@@ -9,7 +9,7 @@ using Buoy.Linux.Sockets;
 namespace Buoy.Balancer.Engine.Multiplexing;
 
 /// <inheritdoc/>
-internal sealed unsafe class TransportHost(
+internal sealed unsafe class ShardTransportHost(
     ShardContext shard, MultiplexedStreams streams, ClientDestinations destinations, Wire wire,
     Acceptor acceptor, StreamFlow flow) : TransportHost(shard, streams)
 {
