@@ -106,11 +106,11 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
         if (isOwn)
         {
-            options.Splice?.Taken(address);
+            options.Splice?.OnTaken(address);
         }
         else
         {
-            options.Splice?.Given(address);
+            options.Splice?.OnGiven(address);
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     {
         if (!_disposed)
         {
-            options.Splice?.Active(address, isActive);
+            options.Splice?.OnActive(address, isActive);
         }
     }
 

@@ -316,7 +316,7 @@ internal sealed partial class IpAddressAgent(
             return new Outcome(Ocf.Ok);
         }
 
-        options.Splice?.Stopped(p.Address, request.Attributes.ContainsKey(AddressMove.Successor));
+        options.Splice?.OnStopped(p.Address, request.Attributes.ContainsKey(AddressMove.Successor));
         foreach (var address in Places.Find(p))
         {
             removed |= Stack.Delete(address);
@@ -508,7 +508,7 @@ internal sealed partial class IpAddressAgent(
         var host = HostOf(resourceId);
         if (host is null)
         {
-            options.Splice?.Taken(held.Parameters.Address);
+            options.Splice?.OnTaken(held.Parameters.Address);
         }
 
         if (!Announcer.Applies(link))

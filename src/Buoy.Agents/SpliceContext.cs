@@ -30,22 +30,30 @@ public sealed class SpliceContext
     /// <summary>Lists the clients of the floating IPs. It is null until the first floating IP is configured.</summary>
     public Network.GuardHost.SocketReader? Sockets { get; set; }
 
-    /// <summary>Called when this node has taken an address.</summary>
-    public Action<IPAddress> Taken { get; set; } = static _ => { };
+    /// <summary>Raised when this node has taken an address.</summary>
+    public event Action<IPAddress>? Taken;
 
-    /// <summary>Called when an address moves to another node.</summary>
-    public Action<IPAddress> Given { get; set; } = static _ => { };
+    /// <summary>Raised when an address moves to another node.</summary>
+    public event Action<IPAddress>? Given;
 
     /// <summary>
-    /// Called when an address's packets start or stop arriving here, whichever node owns its connections.
+    /// Raised when an address's packets start or stop arriving here, whichever node owns its connections.
     /// </summary>
-    public Action<IPAddress, bool> Active { get; set; } = static (_, _) => { };
+    public event Action<IPAddress, bool>? Active;
 
     /// <summary>The connections that stay here after <see cref="Given"/>.</summary>
     public Network.Floating.ISplicedDrain? Drain { get; set; }
 
     /// <summary>
-    /// Called when an address was stopped without draining. The flag is true if the cluster starts it on another node.
+    /// Raised when an address was stopped without draining. The flag is true if the cluster starts it on another node.
     /// </summary>
-    public Action<IPAddress, bool> Stopped { get; set; } = static (_, _) => { };
+    public event Action<IPAddress, bool>? Stopped;
+
+    internal void OnTaken(IPAddress address) => Taken?.Invoke(address);
+
+    internal void OnGiven(IPAddress address) => Given?.Invoke(address);
+
+    internal void OnActive(IPAddress address, bool isActive) => Active?.Invoke(address, isActive);
+
+    internal void OnStopped(IPAddress address, bool moves) => Stopped?.Invoke(address, moves);
 }

@@ -72,11 +72,11 @@ internal sealed class SpliceHost : IDaemonPart, IDisposable
         _drain = new SplicedDrain(() => _service);
         context.Drain = _drain;
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, _directory);
-        context.Taken = address => Hold(address, true, Take);
-        context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
+        context.Taken += address => Hold(address, true, Take);
+        context.Given += address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
             : (_, a) => _drain.Begin(a));
-        context.Active = Lead;
-        context.Stopped = (address, moves) => Hold(address, false, (s, a) => Stop(s, a, moves));
+        context.Active += Lead;
+        context.Stopped += (address, moves) => Hold(address, false, (s, a) => Stop(s, a, moves));
     }
 
     /// <summary>Whether this partition has quorum, taking the witness into account.</summary>
