@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Draining;
+using Buoy.Features.Floor;
 using Buoy.Linux.Files;
 using Buoy.Linux.Processes;
 using Buoy.Shell.Cluster;
@@ -70,7 +71,7 @@ internal static class OlderRelease
 
     /// <param name="argument">One that the process must have, since its id may have been reused.</param>
     private static IEnumerable<int> Listed(string pattern, string argument) =>
-        from file in Backups.BackupFiles.Matching(ControlPaths.RunDirectory, pattern)
+        from file in FilePaths.Matching(ControlPaths.RunDirectory, pattern)
         from line in LinesOf(file)
         let pid = int.TryParse(line, out int number) ? number : 0
         where ProcessArguments.Of(pid).Contains(argument)

@@ -33,7 +33,7 @@ internal static class Manifest
             - CHOWN
             - DAC_OVERRIDE
             - FOWNER
-        # A runtime's default profile may forbid io_uring.
+        # The runtimes' default profiles differ, and Buoy is not tested under them.
         seccompProfile: {type: Unconfined}
         """;
 

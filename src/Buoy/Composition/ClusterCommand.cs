@@ -8,6 +8,7 @@ using Buoy.Cluster.Host;
 using Buoy.Cluster.Logging;
 using Buoy.Control;
 using Buoy.Features.Backups;
+using Buoy.Features.Check;
 using Buoy.Features.Draining;
 using Buoy.Features.Evidence;
 using Buoy.Features.Floor;
