@@ -16,7 +16,7 @@ def selected(*files):
 
 class ChangeTests(unittest.TestCase):
     def test_a_source_selects_all_that_reference_its_project(self):
-        self.assertEqual({"Features", "Simulation", "Integration", "Repository"},
+        self.assertEqual({"Features", "Cluster", "Simulation", "Integration", "Repository"},
                          selected("src/Buoy.Features/Sites/Deleted.cs"))
         self.assertLess({"Scheduler", "Shell", "Cluster", "Features"}, selected("src/Buoy.Cib/Any.cs"))
         self.assertNotIn("Balancer", selected("src/Buoy.Cib/Any.cs"))

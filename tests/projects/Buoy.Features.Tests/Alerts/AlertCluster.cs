@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Cluster.Tests.Alerts;
+namespace Buoy.Features.Tests;
 
 /// <summary>Three nodes' planners and one recipient, on virtual time. Deliveries take no time.</summary>
 internal sealed class AlertCluster

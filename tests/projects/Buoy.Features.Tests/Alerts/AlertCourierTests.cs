@@ -10,7 +10,7 @@ using Buoy.Features.Alerts;
 using Buoy.Features.Alerts.Planning;
 using Buoy.Service.Verdicts;
 
-namespace Buoy.Cluster.Tests.Alerts;
+namespace Buoy.Features.Tests;
 
 public sealed class AlertCourierTests : IDisposable
 {

@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
 
-namespace Buoy.Cluster.Tests.Alerts;
+namespace Buoy.Features.Tests;
 
 public sealed class AlertPlannerTests
 {

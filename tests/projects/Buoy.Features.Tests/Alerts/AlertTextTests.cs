@@ -3,7 +3,7 @@ using System.Text.Json;
 using Buoy.Control;
 using Buoy.Features.Alerts.Planning;
 
-namespace Buoy.Cluster.Tests.Alerts;
+namespace Buoy.Features.Tests;
 
 public sealed class AlertTextTests
 {

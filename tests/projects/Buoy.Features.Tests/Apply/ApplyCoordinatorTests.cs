@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 using Buoy.Metrics.Traffic;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>Moments that the seeds of the simulator reach only by luck, or not at all.</summary>
 public sealed class ApplyCoordinatorTests

@@ -1,6 +1,6 @@
 using Buoy.Features.Apply;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>A CIB is written as its ids. Those of balancers have their file after an equals sign.</summary>
 public sealed class BalancerDeletionsTests

@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>A word is a file with its content: c1 is the configuration, l1 a list and p1 a certificate.</summary>
 public sealed class CommitRefusalTests

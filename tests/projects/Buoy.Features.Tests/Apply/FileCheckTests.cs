@@ -1,7 +1,7 @@
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>How a node notices that its files have changed.</summary>
 public sealed class FileCheckTests : IDisposable

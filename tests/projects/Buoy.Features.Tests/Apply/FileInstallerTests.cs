@@ -4,7 +4,7 @@ using Buoy.Features.Apply;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What a node makes of files that another member sends.</summary>
 public sealed class FileInstallerTests : IDisposable

@@ -3,7 +3,7 @@ using Buoy.Features.Apply;
 using Buoy.Features.Apply.Sharing;
 using Buoy.Linux.Files;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>
 /// Modes and links in an apply. One directory is first the source's and then the other node's: shell lines lay each

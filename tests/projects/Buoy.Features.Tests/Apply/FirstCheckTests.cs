@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Features.Apply.Commits;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What an apply says of a backend whose first check takes its time.</summary>
 public sealed class FirstCheckTests

@@ -9,7 +9,7 @@ using Buoy.Linux;
 using Buoy.Linux.Files;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>The journal and the files that releases stored after an apply and a move open whole.</summary>
 public sealed class ReleasedSharingTests

@@ -4,7 +4,7 @@ using Buoy.Features.Apply;
 using Buoy.Features.Apply.Commits;
 using Buoy.Features.Apply.Sharing;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 public sealed class RevisionTests : IDisposable
 {

@@ -3,7 +3,7 @@ using Buoy.Balancer.Trials;
 using Buoy.Control;
 using Buoy.Features.Apply.Trials;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 public sealed class TrialTests
 {

@@ -4,7 +4,7 @@ using Buoy.Features.Demo.Lab;
 using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 public sealed class BackupTests : IDisposable
 {

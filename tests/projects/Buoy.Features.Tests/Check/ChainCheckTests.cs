@@ -1,7 +1,7 @@
 using Buoy.Balancer.Loading;
 using Buoy.Features.Check;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What buoy check says on frontends that pass their clients to another one.</summary>
 public sealed class ChainCheckTests

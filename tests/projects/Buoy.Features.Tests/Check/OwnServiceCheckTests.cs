@@ -4,7 +4,7 @@ using Buoy.Features.Check;
 using Buoy.Features.Drill;
 using Buoy.Network;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What <c>buoy check</c> and <c>buoy drill</c> find out about a service of your own.</summary>
 public sealed class OwnServiceCheckTests

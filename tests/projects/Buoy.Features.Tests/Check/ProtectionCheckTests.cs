@@ -3,7 +3,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Features.Check;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What buoy check says on connection protection.</summary>
 public sealed class ProtectionCheckTests
@@ -68,7 +68,7 @@ public sealed class ProtectionCheckTests
     public void RunningCluster_ReportsWhatTheBalancerHasFound_AndNotTheFile()
     {
         static List<ConfigWarning> With(params BackendReport[] found) => Check("on", Plain + " tcp-ut 5s",
-            Tests.Memberships.Pair with { ProtectionDetails = new("on", [], [], false) { Backends = found } });
+            Memberships.Pair with { ProtectionDetails = new("on", [], [], false) { Backends = found } });
         Assert.Empty(With());
         Assert.Equal("connections through b are not protected: from 192.0.2.1 on n2 to 192.0.2.11, why",
             Assert.Single(With(new BackendReport("b", "n2", "192.0.2.1", "ipsec", "why", "192.0.2.11"))).Text);

@@ -1,6 +1,6 @@
 using Buoy.Features.Clocks.Agreement;
 
-namespace Buoy.Cluster.Tests.Clocks;
+namespace Buoy.Features.Tests;
 
 /// <summary>The clock of node 2, whose daemon starts at 0.</summary>
 public sealed class ClusterClockTests

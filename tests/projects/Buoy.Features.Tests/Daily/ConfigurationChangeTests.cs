@@ -4,7 +4,7 @@ using Buoy.Cib;
 using Buoy.Features.Addresses;
 using Buoy.Features.Migrate;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What <c>buoy address</c> and <c>buoy migrate --apply</c> make of a configuration.</summary>
 public sealed class ConfigurationChangeTests

@@ -5,7 +5,7 @@ using Buoy.Features.Daily;
 using Buoy.Features.Deploy;
 using Buoy.Linux.Processes;
 
-namespace Buoy.Cluster.Tests.Deploy;
+namespace Buoy.Features.Tests;
 
 public sealed class DeployTests
 {

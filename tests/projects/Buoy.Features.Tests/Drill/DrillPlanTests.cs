@@ -4,7 +4,7 @@ using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using static Buoy.Tests.Memberships;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What <c>buoy drill</c> announces before it asks.</summary>
 public sealed class DrillPlanTests

@@ -5,7 +5,7 @@ using Buoy.Service;
 using Buoy.Service.Placing;
 using Buoy.Shell.Cluster;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>
 /// Where checks put a floating IP that runs on node a. Results are written as one character for each of a and b:

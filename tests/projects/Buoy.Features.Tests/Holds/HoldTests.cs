@@ -4,7 +4,7 @@ using Buoy.Features.Holds;
 using Buoy.Metrics.Traffic;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Tests.Holds;
+namespace Buoy.Features.Tests;
 
 public sealed class HoldTests
 {
@@ -72,8 +72,8 @@ public sealed class HoldTests
     [Fact]
     public void Name_IsKnownByARouteOrARequest_AndHasTheAliasesOfItsSite()
     {
-        using var file = new Sites.EditedFile(Sites.EditedFile.Style("named-acls"));
-        file.Add(Sites.EditedFile.Site("acme", "shop.test.example", "shop.test.other"));
+        using var file = new EditedFile(EditedFile.Style("named-acls"));
+        file.Add(EditedFile.Site("acme", "shop.test.example", "shop.test.other"));
         var known = new KnownSites();
         known.Add(file.Read());
         known.Add(["Example.com:80", "www.example.com.", "192.0.2.1", "[2001:db8::1]", "*.example.net"]);

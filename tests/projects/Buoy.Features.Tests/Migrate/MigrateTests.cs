@@ -2,7 +2,7 @@ using Buoy.Features.Migrate;
 using Buoy.Linux.Files;
 using Buoy.Membership.Configuration;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What <c>buoy migrate</c> makes of keepalived.conf.</summary>
 public sealed class MigrateTests

@@ -4,7 +4,7 @@ using Buoy.Features.Migrate;
 using Buoy.Service;
 using Buoy.Service.Placing;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What <c>migrate</c> and <c>check</c> decide for a service other than the built-in balancer.</summary>
 public sealed class OwnServiceTests

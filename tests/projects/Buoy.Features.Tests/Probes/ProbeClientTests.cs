@@ -8,7 +8,7 @@ using System.Text;
 using Buoy.Control;
 using Buoy.Features.Probes;
 
-namespace Buoy.Cluster.Tests.Probes;
+namespace Buoy.Features.Tests;
 
 public sealed class ProbeClientTests : IDisposable
 {

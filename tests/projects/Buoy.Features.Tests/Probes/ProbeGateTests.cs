@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Buoy.Features.Probes;
 
-namespace Buoy.Cluster.Tests.Probes;
+namespace Buoy.Features.Tests;
 
 public sealed class ProbeGateTests
 {

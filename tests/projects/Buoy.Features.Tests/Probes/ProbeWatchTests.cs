@@ -1,7 +1,7 @@
 using Buoy.Control;
 using Buoy.Features.Probes;
 
-namespace Buoy.Cluster.Tests.Probes;
+namespace Buoy.Features.Tests;
 
 public sealed class ProbeWatchTests
 {

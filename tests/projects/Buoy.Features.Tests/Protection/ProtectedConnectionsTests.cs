@@ -3,7 +3,7 @@ using Buoy.Control;
 using Buoy.Features.Protection;
 using AddressCounts = Buoy.Features.Protection.ProtectedConnections.AddressCounts;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What the members say of an address's connections becomes one line for people.</summary>
 public sealed class ProtectedConnectionsTests

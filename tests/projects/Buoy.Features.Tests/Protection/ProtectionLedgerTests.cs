@@ -6,7 +6,7 @@ using Buoy.Membership;
 using Buoy.Splice;
 using AddressCounts = Buoy.Features.Protection.ProtectedConnections.AddressCounts;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What follows from the members' reports: who is able, what balancers are told, and the reasons.</summary>
 public sealed class ProtectionLedgerTests

@@ -2,7 +2,7 @@ using System.Net;
 using Buoy.Features.Quic;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 public sealed class QuicLedgerTests
 {

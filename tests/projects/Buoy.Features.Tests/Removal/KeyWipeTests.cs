@@ -2,7 +2,7 @@ using System.Text;
 using Buoy.Features.Removal;
 using Buoy.Tls.Sharing;
 
-namespace Buoy.Cluster.Tests.Removal;
+namespace Buoy.Features.Tests;
 
 /// <summary>A node that leaves deletes the keys that the cluster has, and no other.</summary>
 public sealed class KeyWipeTests : IDisposable

@@ -12,7 +12,7 @@ using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
 using static Buoy.Tests.Memberships;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What <c>buoy scale</c> writes, and what the tools say of such a cluster.</summary>
 public sealed class ScaleTests : IDisposable

@@ -5,7 +5,7 @@ using Buoy.Features.Setup;
 using Buoy.Linux.Sockets;
 using Buoy.Membership.Configuration;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>The files and messages with which a cluster begins.</summary>
 public sealed class SetupTests

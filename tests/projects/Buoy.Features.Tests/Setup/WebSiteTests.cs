@@ -2,7 +2,7 @@ using Buoy.Balancer.Loading;
 using Buoy.Features.Floor;
 using Buoy.Features.Setup;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>The file of <c>buoy init --site</c>. tests/cluster/e2e/manual/test_web_site.py runs the command.</summary>
 public sealed class WebSiteTests

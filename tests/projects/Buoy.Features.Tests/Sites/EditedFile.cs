@@ -3,7 +3,7 @@ using Buoy.Features.Setup;
 using Buoy.Features.Sites;
 using Buoy.Features.Sites.Editing;
 
-namespace Buoy.Cluster.Tests.Sites;
+namespace Buoy.Features.Tests;
 
 /// <summary>A haproxy.cfg on the disk. Each edit reads it with the real parser, and so checks the one before.</summary>
 internal sealed class EditedFile : IDisposable
@@ -26,7 +26,7 @@ internal sealed class EditedFile : IDisposable
     public static string Style(string name) => File.ReadAllText(System.IO.Path.Combine(Styles, $"{name}.cfg"));
 
     public static string Styles =>
-        System.IO.Path.Combine(Buoy.Tests.SharedData.Repository, "tests/projects/Buoy.Cluster.Tests/Sites/styles");
+        System.IO.Path.Combine(Buoy.Tests.SharedData.Repository, "tests/projects/Buoy.Features.Tests/Sites/styles");
 
     /// <param name="tls">plain, cert or acme.</param>
     public static WebSite Site(string tls, params string[] names) => WebSite.Parse(new(

@@ -1,7 +1,7 @@
 using System.Net;
 using Buoy.Features.Sites.Editing;
 
-namespace Buoy.Cluster.Tests.Sites;
+namespace Buoy.Features.Tests;
 
 public sealed class ServerEditTests
 {

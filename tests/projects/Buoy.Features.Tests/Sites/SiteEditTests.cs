@@ -2,7 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Features.Sites;
 using Buoy.Features.Sites.Editing;
 
-namespace Buoy.Cluster.Tests.Sites;
+namespace Buoy.Features.Tests;
 
 public sealed class SiteEditTests
 {

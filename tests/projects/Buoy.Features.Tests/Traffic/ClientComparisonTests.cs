@@ -3,7 +3,7 @@ using Buoy.Features.Traffic.Judging;
 using Buoy.Metrics.Traffic;
 using static Buoy.Metrics.Traffic.RequestOutcome;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>A site gets 20 requests a second. Its commit comes after 30 s, and is judged as by the daemon.</summary>
 public sealed class ClientComparisonTests

@@ -5,7 +5,7 @@ using Buoy.Features.Traffic;
 using Buoy.Network.Guard;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What the counters of real clients conclude.</summary>
 public sealed class ClientCounterTests

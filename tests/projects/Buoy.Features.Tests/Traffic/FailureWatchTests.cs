@@ -2,7 +2,7 @@ using Buoy.Control;
 using Buoy.Features.Traffic.Judging;
 using Buoy.Metrics.Traffic;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>A site with three servers, whose trouble begins after two minutes.</summary>
 public sealed class FailureWatchTests

@@ -5,7 +5,7 @@ using Buoy.Metrics;
 using Buoy.Metrics.Traffic;
 using static Buoy.Features.Traffic.History.PeriodRecord;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 public sealed class HistoryTests : IDisposable
 {

@@ -4,7 +4,7 @@ using Buoy.Features.Traffic;
 using Buoy.Network.Guard;
 using Buoy.Replication;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>Client 1 is the port's usual client, and client 2 a stranger.</summary>
 public sealed class RefusalTests

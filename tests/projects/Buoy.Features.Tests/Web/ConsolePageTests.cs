@@ -7,7 +7,7 @@ using Buoy.Service.Verdicts;
 using Buoy.Shell.Cluster;
 using static Buoy.Tests.Memberships;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 /// <summary>What the console makes of given facts. <see cref="ConsoleTests"/> has real clusters and a browser.
 /// </summary>

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Features.Web;
 
-namespace Buoy.Integration.Tests;
+namespace Buoy.Features.Tests;
 
 public sealed class WebServerTests
 {

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Buoy.Features.Witness;
 
-namespace Buoy.Cluster.Tests;
+namespace Buoy.Features.Tests;
 
 public sealed class LeaseTrustTests
 {

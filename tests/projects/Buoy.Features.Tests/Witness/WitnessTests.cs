@@ -3,7 +3,7 @@ using Buoy.Cluster.Witness;
 using Buoy.Features.Witness.Protocol;
 using Buoy.Membership;
 
-namespace Buoy.Cluster.Tests.Witness;
+namespace Buoy.Features.Tests;
 
 /// <summary>The witness's core and its datagrams.</summary>
 public sealed class WitnessTests
