@@ -10,11 +10,15 @@ namespace Buoy.Repository.Tests;
 /// </summary>
 public sealed class SyntaxTests
 {
+    /// <summary>Its namespace is Buoy, so that its operators come before LINQ's everywhere.</summary>
+    private const string InEveryNamespace = "Buoy.LeanLinq/LeanLinq.cs";
+
     [Fact]
     public void Sources_OfTheProduct_KeepTheRules()
     {
         string src = Path.Combine(SharedData.Repository, "src");
         string[] problems = [.. RepositoryFiles.Below(src).Where(static f => Path.GetExtension(f) == ".cs")
+            .Except([InEveryNamespace])
             .SelectMany(f => Problems(f, File.ReadAllText(Path.Combine(src, f))).Select(p => $"src/{f}:{p}"))];
         Assert.True(problems.Length == 0, string.Join('\n', problems));
     }

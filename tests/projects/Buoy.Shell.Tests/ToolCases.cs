@@ -12,7 +12,8 @@ namespace Buoy.Shell.Tests;
 /// </summary>
 public sealed partial class ToolCases
 {
-    private static readonly string Folder = Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests/tools");
+    private static readonly string Folder =
+        Path.Combine(SharedData.Repository, "tests/projects/Buoy.Shell.Tests/tools");
 
     [Theory]
     [InlineData("resource")]

@@ -23,7 +23,7 @@ COMPILERS = {"DOTNET_gcConcurrent": "0", "DOTNET_GCDynamicAdaptationMode": "0", 
 
 # The longest start first, so that the short ones fill the gaps at the end.
 LONGEST = [BALANCER, "Buoy.Simulation", LAB, "Buoy.Cluster.Tests", "Buoy.Features.Tests", "Buoy.Network.Tests",
-           "Buoy.Repository.Tests", "Buoy.Splice.Tests", "Buoy.Replication.Tests", "Buoy.Agents.Tests",
+           "Buoy.Splice.Tests", "Buoy.Replication.Tests", "Buoy.Repository.Tests", "Buoy.Agents.Tests",
            "Buoy.Shell.Tests"]
 
 

@@ -9,7 +9,9 @@ def run(pool, places, jobs, run_job, build=None):
     running = {building} if building else set()
     while waiting or running:
         ready = [job for job in waiting if building not in running or not job.project.needs_native()]
-        for job in ready[:places - len(running)]:
+        # All else waits for the build, so it gets a second place, where that leaves one for the tests.
+        reserved = int(building in running and places > 2)
+        for job in ready[:places - reserved - len(running)]:
             waiting.remove(job)
             running.add(pool.submit(run_job, job))
         ended, running = wait(running, return_when=FIRST_COMPLETED)

@@ -54,7 +54,7 @@ internal sealed class Campaign(IFuzzTarget target, string seeds, Random random)
     {
         int before = coverage.Branches;
         byte[] input = _current = Changed();
-        // A protected page ends the process at once. tests/tools/fuzz.sh then takes the input from this file's first line.
+        // A protected page ends the process at once. fuzz.sh then takes the input from this file's first line.
         RandomAccess.Write(last, Encoding.ASCII.GetBytes(Convert.ToBase64String(input) + "\n"), 0);
         bool failed = true;
         try
