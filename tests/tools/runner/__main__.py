@@ -141,7 +141,7 @@ def run(options):
     def build_native():
         """Most of it uses one CPU. The default tier bounds no times, so its other tests can use the rest."""
         nonlocal built
-        projects.build_native()
+        projects.build_native(beside_tests=True)
         built = time.monotonic()
 
     results, seconds = [], {}

@@ -88,8 +88,12 @@ def find(parts):
             if not parts or any(part.lower() in project.name.lower() for part in parts)]
 
 
-def build_native():
-    if subprocess.run([ROOT / "buoy", "build", "--if-older"]).returncode != 0:
+def build_native(beside_tests=False):
+    """On a terminal the launcher shows a clock. That would run into the tests' lines, so it then gets a pipe."""
+    with subprocess.Popen([ROOT / "buoy", "build", "--if-older"], text=True, errors="replace",
+                          stderr=subprocess.PIPE if beside_tests else None) as launcher:
+        sys.stderr.writelines(launcher.stderr or ())
+    if launcher.returncode != 0:
         raise Failure("out/buoy could not be built")
 
 
@@ -120,7 +124,8 @@ def build(chosen, everything):
         # To a file: the compiler's server stays, and would keep a pipe open.
         with tempfile.TemporaryFile("w+", errors="replace") as log:
             if subprocess.run(["dotnet", "build", target, "-c", "Release", "--tl:off", "-v", "q", "-clp:ErrorsOnly"],
-                              env=os.environ | COMPILERS, stdin=subprocess.DEVNULL, stdout=log, stderr=log).returncode != 0:
+                              env=os.environ | COMPILERS, stdin=subprocess.DEVNULL,
+                              stdout=log, stderr=log).returncode != 0:
                 log.seek(0)
                 raise Failure(log.read())
     for project in old:

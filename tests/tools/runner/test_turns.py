@@ -1,4 +1,7 @@
 """The order of the test programs and the native build."""
+import os
+import subprocess
+import sys
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -6,6 +9,17 @@ from types import SimpleNamespace
 
 import projects
 import turns
+
+INTERRUPTED = """
+import signal, subprocess, types, tiers
+signal.signal(signal.SIGTERM, signal.default_int_handler)
+tiers.processes.can_isolate = lambda: True
+build = lambda: subprocess.run("kill $PPID; sleep 100", shell=True) and None
+try:
+    tiers.run("default", {}, types.SimpleNamespace(long=None, once=False, jobs=2), build)
+except KeyboardInterrupt:
+    print("interrupted")
+"""
 
 
 def job(name, needs_native):
@@ -38,3 +52,8 @@ class TurnTests(unittest.TestCase):
         with ThreadPoolExecutor(2) as pool, self.assertRaisesRegex(projects.Failure, "no program"):
             turns.run(pool, 2, [job("process", True)], started.append, build)
         self.assertEqual([], started)
+
+    def test_a_signal_to_the_runner_alone_ends_the_build(self):
+        said = subprocess.check_output([sys.executable, "-Bc", INTERRUPTED], cwd=os.path.dirname(turns.__file__),
+                                       text=True, timeout=60)
+        self.assertEqual("interrupted\n", said)

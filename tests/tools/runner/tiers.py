@@ -93,7 +93,8 @@ def run(tier, cases, options, build=None):
             print("no network namespace can be made: one test program at a time")
         places = options.jobs if processes.can_isolate() and not calm else 1
         run_job = functools.partial(_run_job, calm=calm, options=options)
-        with ThreadPoolExecutor(places) as pool:
+        # The pool waits for its threads, so after an interruption the build must be ended first.
+        with ThreadPoolExecutor(places) as pool, processes.nothing_left():
             try:
                 results = turns.run(pool, places, [job for job in planned if job.network], run_job, build)
                 # A job on the machine's own network runs when the others have ended.
