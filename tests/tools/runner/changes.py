@@ -1,5 +1,6 @@
 """Which test projects depend on the files that differ from a commit."""
 import os
+import shutil
 import subprocess
 from pathlib import Path
 from xml.etree import ElementTree
@@ -14,6 +15,9 @@ REPOSITORY = "Buoy.Repository.Tests"
 
 
 def _git(*arguments):
+    # Git would otherwise answer for a repository above this directory.
+    if not (ROOT / ".git").exists() or not shutil.which("git"):
+        raise projects.Failure("--changed and --since need git and a clone. Name the projects, or run all tests")
     done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True)
     if done.returncode != 0:
         raise projects.Failure(f"git {' '.join(arguments)}: {done.stderr.strip()}")
@@ -43,7 +47,10 @@ def _inputs(project):
     if project == RUNNER:
         return {ROOT / "tests/cluster"}
     found = _built_from(project.directory / f"{project.name}.csproj")
-    found |= {ROOT / group for group in GROUPS if project.mentions(group)}
+    # A source names a directory as a path, or as the arguments of Path.Combine.
+    found |= {ROOT / group for group in GROUPS if project.mentions(group, group.replace("/", '", "'))}
+    # Not all that the program references: a few scripts of the balancer start the daemon or a tool, and for them every
+    # source would select the longest project.
     if project.needs_native():
         found.add(ROOT / "src/Buoy")
     return found

@@ -30,6 +30,7 @@ class ChangeTests(unittest.TestCase):
     def test_a_test_selects_its_project(self):
         self.assertEqual({"Cib", "Repository"}, selected("tests/projects/Buoy.Cib.Tests/NewTests.cs"))
         self.assertIn("Balancer", selected("tests/balancer/vtc/new.vtc"))
+        self.assertIn("Integration", selected("tests/released/73a14406/state/cib/cib-0.raw"))
         self.assertIn("runner", selected("tests/cluster/lab/faults.py"))
 
     def test_a_page_selects_the_tests_that_name_it(self):
@@ -53,3 +54,8 @@ class ChangeTests(unittest.TestCase):
             self.assertEqual(["edited", "moved", "new ä", "there"], changes.files_since("HEAD"))
             self.assertIn("committed", changes.files_since("base"))
             self.assertRaisesRegex(projects.Failure, "nowhere", changes.files_since, "nowhere")
+
+    def test_a_copy_is_refused_even_inside_another_repository(self):
+        with tempfile.TemporaryDirectory() as root, mock.patch.object(changes, "ROOT", Path(root, "copy")):
+            subprocess.run("git init -q; mkdir copy", shell=True, cwd=root, check=True)
+            self.assertRaisesRegex(projects.Failure, "need git and a clone", changes.files_since, "HEAD")
