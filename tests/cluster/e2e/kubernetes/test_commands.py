@@ -21,7 +21,8 @@ REFUSED = {
     "scale out": "manifest", "init": "manifest", "invite": "manifest", "join 192.168.4.22 CODE": "manifest",
     "install --prefix /usr": "manifest", "uninstall": "manifest", "demo": "outside the pod",
 }
-OTHERS = ["disconnect 192.168.4.1", "migrate", "cloud-init cp1"]
+OTHERS = ["disconnect 192.168.4.1", "migrate", "cloud-init cp1", "traffic", "site list",
+          "block 203.0.113.0/24 --for 1m", "unblock 203.0.113.0/24", "deploy none --each true --dry-run"]
 
 
 class ImageSite(Site):
