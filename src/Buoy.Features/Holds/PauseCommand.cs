@@ -66,9 +66,11 @@ internal static class PauseCommand
     {
         string seconds = time is null ? "" : $"{HoldInput.SecondsOf(time)}";
         string? page = file is null ? null : Convert.ToBase64String(ReadPage(file));
-        var ring = HoldTask.Begin(task);
-        var members = ring.Members.Where(static member => member.Present).ToList();
+        _ = HoldTask.Begin(task);
         var known = Survey(task);
+
+        // A node may have left during the survey, and a request to it would wait for its time limit.
+        var members = task.Daemon.Membership().Members.Where(static member => member.Present).ToList();
         var unknown = names.Except(PausedIn(task).Select(static site => site.Name)).Where(n => !known.Has(n)).ToList();
         if (unknown is [var first, ..] && known.Names.Count > 0 && !isForced)
         {
