@@ -83,6 +83,7 @@ def test_too_old_is_refused(revision):
     c.install(PROGRAM, passive)
     said = refusal(passive, "buoy check --upgrade")
     assert "cluster daemon with process id" in said and "0.9.0" in said and "to 0.10.0 first" in said, said
+    assert "to 0.10.0 first" in refusal(passive, "buoy status")
 
     passive.stop_daemon()
     passive.start_daemon()
