@@ -165,7 +165,7 @@ def test_go_back(site, revision):
         boot(fails_over(site))
         site.settle()
 
-    leave, (drain,), install = blocks("Go back")
+    leave, (drain,), install = blocks("Downgrade")
     earlier = {"73a14406": "0.10.0"}[revision]
     upgrade, = blocks("Upgrade without downtime")
     first, second = open_shop(site)
